@@ -270,10 +270,19 @@ def test_a_captured_database_keeps_working_and_names_a_missing_connector(lake): 
     database.sql("CREATE TABLE shop.high PARTITION OF shop.parts FOR VALUES FROM (10) TO (20);"
                  "INSERT INTO shop.parts VALUES (11, repeat('y', 3000000))")
     until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}, {"id": 11, "a": "y" * 3_000_000}])
-    assert not {"db.shop.low", "db.shop.high"} & set(lake.statuses())
     database.sql("BEGIN; ALTER PUBLICATION db SET (publish = 'insert'); DELETE FROM shop.parts WHERE id = 11;"
                  "ALTER PUBLICATION db SET (publish = 'insert, update, delete, truncate'); COMMIT")
     until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}])
+    assert not {"db.shop.low", "db.shop.high"} & set(lake.statuses())
+
+    database.sql("CREATE TABLE shop.heir (n int) INHERITS (shop.keyless)")
+    wait_for(lambda: lake.statuses()["db.shop.keyless"]["caveats"], "caveat", TIMEOUT, 0.3)
+    lake.catch_up("db.shop.keyless")
+    assert "inherit" in database.verify("db.shop.keyless", code=3)
+    database.sql("ALTER TABLE shop.nullable ADD n int NOT NULL DEFAULT 1")
+    lake.api.call("PATCH", "/connectors/db/config", {"message.key.columns": "shop.nullable:n"}, 200)
+    until_rows(lake, "shop.nullable", [{"id": None, "n": 1}])
+    assert "several rows" in database.verify("db.shop.nullable", code=1)
 
     lake.api.call("DELETE", "/connectors/db", None, 204)
     assert "No running worker has" in lake.repair("--describe", "db.shop.parts", code=1)

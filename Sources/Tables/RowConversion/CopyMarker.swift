@@ -17,7 +17,7 @@ package struct CopyMarker: Equatable, Sendable {
 
     /// The header of every record of such a table, and the start of the other headers' names.
     package static let header = "__martlet.table"
-    /// The limits on a marker's texts, which are stored in the table's properties and its status.
+    /// The limits on a marker's strings, which are stored in the table's properties and its status.
     static let maxCaveats = 6, maxTextLength = 400
 
     package let kind: Kind

@@ -241,7 +241,7 @@ struct KeyFields {
     init(_ format: RecordFormat) {
         let shapes = format.shapes
         let name = shapes.recordNames[format.row] ?? ""
-        // No text starts with this byte, so an identity is not the bytes of a plain key.
+        // No string starts with this byte, so an identity is not the bytes of a plain key.
         prefix = [0xff] + name.utf8 + [0]
         sorted = shapes[format.row].fields.map { field in
             let label =

@@ -19,10 +19,13 @@ package struct DatabaseComparison {
         var table: Int?
         var isDuplicate = false
         var isBad = false
+        /// Whether several rows of the database have this key.
+        var isShared = false
 
         var kind: Comparison.Kind? {
             if isBad { return .bad }
             if isDuplicate { return .duplicate }
+            if isShared { return .missing }
             if database == table { return nil }
             return table == nil ? .missing : database == nil ? .extra : .changed
         }
@@ -42,6 +45,8 @@ package struct DatabaseComparison {
 
     /// The number of rows whose contents the second round keeps.
     private static let maxEvidence = 1000
+    private static let sharedKey =
+        "several rows of the database have this key, so choose a unique one"
 
     private let table: OpenTable
     private var keyFields: [String] = []
@@ -103,14 +108,17 @@ package struct DatabaseComparison {
             keyFields = fields
             let outcome = try source.map(Record(key: [], value: value), partition: 0)
             let content = outcome == .row ? source.content(withMetadata: false) : nil
-            // A record that is no row has no key either, so it is identified by its values.
+            // A record that cannot become a row has no key either, so it is identified by its
+            // values.
             let key = try content.map(key(of:)) ?? Self.values(of: value)
             let id = RowID(Array(key.utf8))
             guard isSelected(id) else { return }
-            pairs[id] = Pair(database: content?.digest, isBad: content == nil)
+            let isShared = pairs[id] != nil
+            pairs[id] = Pair(database: content?.digest, isBad: content == nil, isShared: isShared)
             guard evidence[id] != nil else { return }
             evidence[id] = Evidence(
-                key: content == nil ? "a row" : key, database: content, problem: outcome.problem)
+                key: content == nil ? "a row" : key, database: content,
+                problem: outcome.problem ?? (isShared ? Self.sharedKey : nil))
         }
         let contents = try RowContents(table.metadata.schema)
         var scan = try TableScan(table, as: contents.layout)

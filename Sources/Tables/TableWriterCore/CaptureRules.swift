@@ -51,7 +51,7 @@ struct CaptureEvent {
     }
 
     /// Returns whether the topic has the name of the event's table. Otherwise a transform may have
-    /// merged several tables into it, and an event says nothing about the other rows.
+    /// merged several tables into it, and an event implies nothing about the other rows.
     func isOfOneTable(_ mapper: borrowing RowMapper) -> Bool {
         guard let table = mapper.sourceTable else { return false }
         func plain(_ name: String) -> [UInt8] {

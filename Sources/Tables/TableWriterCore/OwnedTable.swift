@@ -86,7 +86,7 @@ final class OwnedTable {
 
     /// Takes the table's offsets as the base of the next commit. An empty table needs no owner.
     ///
-    /// - Parameter fromAnyCluster: whether an operator has asked to continue another cluster's
+    /// - Parameter fromAnyCluster: whether an operator has chosen to continue another cluster's
     ///   table.
     /// - Throws: `WriterFailure` if the table is not this topic's.
     func claim(fromAnyCluster: Bool = false) throws(WriterFailure) {

@@ -10,7 +10,7 @@ private typealias Position = SIMD2<Int64>
 
 /// The records that a successor could not turn into rows.
 struct BadRecords {
-    /// The number of records above which they are no longer told apart.
+    /// The number of records above which they are no longer stored.
     static let maxCount = 1_000_000
 
     fileprivate var positions: Set<Position> = []

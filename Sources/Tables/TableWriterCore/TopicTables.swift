@@ -191,7 +191,7 @@ final class TopicTables {
         notices.append(result)
     }
 
-    /// The request that the table has neither completed nor refused.
+    /// The request that the table has neither completed nor rejected.
     private func pendingRequest(_ context: WriterContext) -> TableRequest? {
         context.settings.request.flatMap {
             $0.id > data?.offsets?.state.requestID ?? 0 && $0.id != refusal?.id ? $0 : nil
@@ -250,7 +250,7 @@ final class TopicTables {
         reset()
     }
 
-    /// Starts the rebuild that a request asks for, or the chore that must precede it.
+    /// Starts a requested rebuild, or the chore that must precede it.
     private func startRebuild(
         _ table: OwnedTable, _ extent: TopicExtent, _ log: any TopicLog, _ context: WriterContext
     ) throws -> (any Chore)? {
@@ -283,7 +283,7 @@ final class TopicTables {
         return nil
     }
 
-    /// Returns what a rebuild may lose without an audit being able to tell.
+    /// Returns what a rebuild may lose although an audit cannot detect it.
     private func unknownLoss(of table: OwnedTable, _ extent: TopicExtent, _ log: any TopicLog)
         throws
         -> String?

@@ -70,7 +70,7 @@ struct ConnectorLookup {
     static let options: [OptionSpec] = [
         .value(
             "--connect", label: "url",
-            help: "The REST API of a Connect worker. By default, the cluster's workers are asked."),
+            help: "The REST API of a Connect worker. By default, the cluster's workers are used."),
         .value(
             "--connector", label: "name", help: "The connector, if several could write the topic."),
     ]
@@ -78,7 +78,7 @@ struct ConnectorLookup {
     private let urls: [String]
     private let name: String?
 
-    /// Asks the cluster's workers.
+    /// Uses the cluster's workers.
     init(_ cluster: AdminSession) throws {
         name = nil
         urls = try cluster.call { try await $0.connectWorkerURLs() }

@@ -100,13 +100,16 @@ struct TableRepair {
         guard table.state == .stopped else {
             throw Failure("The table \(table.table) is \(table.state.rawValue), not stopped.")
         }
-        console.print(try request(.resume) { _ in })
+        let result = try request(.resume) { _ in }
         // Only the next record shows whether the table has another reason to stop.
         let after = try wait {
             $0.state == .stopped || $0.state == .running && $0.hasProgressed(table)
         }
-        guard after.state == .stopped else { return 0 }
-        throw Failure("The table has stopped again. \(after.status?.lastError ?? "")")
+        guard after.state != .stopped else {
+            throw Failure("The table has stopped again. \(after.status?.lastError ?? "")")
+        }
+        console.print(result)
+        return 0
     }
 
     private func reportBadRecords() throws -> Int32 {

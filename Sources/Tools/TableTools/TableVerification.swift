@@ -195,11 +195,12 @@ struct VerificationReport {
     /// Whether the table will get the topic's further records by itself.
     private var isWritten: Bool { ![.stopped, .failing, .silent].contains(table.state) }
 
-    /// The caveats about values that the connector converts with a loss. The database's rows are
-    /// read with the same conversion, so the comparison cannot find that loss.
+    /// The caveats about values that the connector omits or converts with a loss. The database's
+    /// rows are read with the same conversion, so the comparison cannot find that loss.
     private var blindSpots: [String] {
         let keys = [
             "handling.mode", "time.precision.mode", "include.unknown.datatypes", "schemas.enable",
+            "inherit",
         ]
         let caveats = isDatabase ? table.status?.caveats ?? [] : []
         return caveats.filter { caveat in keys.contains { caveat.contains($0) } }

@@ -32,7 +32,8 @@ import Testing
         "MODIFY a VARCHAR(8)", "MODIFY a VARCHAR(9) NOT NULL", "MODIFY n BIGINT", "DROP id",
         "MODIFY a VARCHAR(9) AS (b)", "DROP PRIMARY KEY, ADD PRIMARY KEY (id)", "DROP PARTITION p",
         "TRUNCATE PARTITION p", "EXCHANGE PARTITION p WITH TABLE u", "COMMENT 'x' ENGINE=BLACKHOLE",
-        "CONVERT TO CHARACTER SET latin1", "IMPORT TABLESPACE",
+        "CONVERT TO CHARACTER SET latin1", "IMPORT TABLESPACE", "ADD c INT, ALTER c SET DEFAULT 3",
+        "ADD c INT NULL DEFAULT NULL, MODIFY c INT DEFAULT 4",
     ])
     func needsACopy(clauses: String) throws {
         let (change, old) = try change("ALTER TABLE t \(clauses)")

@@ -65,7 +65,7 @@ extension ClusterSnapshot {
 
     /// Returns a finding for each connector that tables name, and that sends no changes.
     func tablesWithoutConnectors() -> [Finding] {
-        // Unless a worker has responded, a gap says that the connectors are unknown.
+        // Unless a worker has responded, a gap reports that the connectors are unknown.
         guard !connect.runs.isEmpty || !connect.metrics.isEmpty else { return [] }
         let names = Dictionary(grouping: tables) { $0.status?.connector ?? "" }
         return names.sorted { $0.key < $1.key }.compactMap { name, tables in

@@ -44,7 +44,7 @@ extension Controller {
         }
     }
 
-    /// Returns why a table's name cannot be told from that of another topic's table.
+    /// Returns why a table's name could be confused with that of another topic's table.
     private func nameConflict(of table: TableSettings, ofTopic name: String) -> String? {
         func stored(_ topic: String) -> TableSettings? {
             // An invalid config names no table, and its topic's status reports the error.

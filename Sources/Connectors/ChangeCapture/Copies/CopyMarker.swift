@@ -19,7 +19,7 @@ package enum CopyMarker: Sendable, Equatable {
     /// The problem of a table that has no key.
     package static func missingKey(_ table: TableName) -> String {
         "the table \(table) has no key of required columns with supported types; add a primary "
-            + "key, or set message.key.columns"
+            + "key, or set message.key.columns to unique columns"
     }
 
     /// The problem of a topic without a table.

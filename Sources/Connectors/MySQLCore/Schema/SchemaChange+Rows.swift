@@ -58,9 +58,11 @@ extension SQLTokens {
         case "ADD" where isAtConstraint, "DROP" where isAtConstraint: break
         case "ADD": return addedColumnIsNull(in: old)
         case "DROP": guard keyword != "PARTITION", keyword != "SYSTEM" else { return false }
-        case "MODIFY", "CHANGE": return modifiedColumnStays(renames: verb == "CHANGE")
+        case "MODIFY", "CHANGE": return modifiedColumnStays(in: old, renames: verb == "CHANGE")
         case "RENAME": guard take(anyOf: "INDEX", "KEY") != nil else { return false }
-        case "ALTER", "ALGORITHM", "LOCK", "COMMENT", "AUTO_INCREMENT", "FORCE": break
+        case "ALTER" where isAtConstraint: break
+        case "ALTER": guard existingColumn(of: old) != nil else { return false }
+        case "ALGORITHM", "LOCK", "COMMENT", "AUTO_INCREMENT", "FORCE": break
         default: return false
         }
         return !words().contains { ["PARTITION", "ENGINE", "PRIMARY"].contains($0) }
@@ -82,10 +84,16 @@ extension SQLTokens {
             && !words.contains(where: Self.generating.contains)
     }
 
-    private mutating func modifiedColumnStays(renames: Bool) -> Bool {
+    /// Reads a column's name. Returns nil for one that the statement has added, because a later
+    /// clause can give it a default that existing rows get.
+    private mutating func existingColumn(of old: TableDefinition) -> String? {
         take("COLUMN")
         take("IF", "EXISTS")
-        guard let name = try? columnName() else { return false }
+        return (try? columnName()).flatMap { old.index(of: $0) == nil ? nil : $0 }
+    }
+
+    private mutating func modifiedColumnStays(in old: TableDefinition, renames: Bool) -> Bool {
+        guard let name = existingColumn(of: old) else { return false }
         if renames, (try? columnName())?.hasSameBytes(as: name) != true { return false }
         let words = words()
         return words.first != "TIMESTAMP" && !words.contains("PARTITION")

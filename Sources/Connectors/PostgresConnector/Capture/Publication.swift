@@ -292,7 +292,8 @@ struct Publication {
                 return log.info("cannot update the publication at present: \(error)")
             }
             throw RunFailure(
-                "cannot update the publication \(name): \(error). As its owner, run \(statements)")
+                "cannot update the publication \(name): \(error). As its owner, run \(statements)"
+                    + " and restart the task")
         }
         log.info("updated the publication: \(statements)")
     }
@@ -327,7 +328,8 @@ extension PostgresSourceSettings {
                     WHERE pubname = \(publication.asText)),
                 r.oid, c.oid, c.relreplident = 'f' OR EXISTS (SELECT FROM pg_index x
                     WHERE x.indrelid = c.oid AND x.indimmediate AND CASE c.relreplident
-                        WHEN 'd' THEN x.indisprimary WHEN 'i' THEN x.indisreplident END)
+                        WHEN 'd' THEN x.indisprimary WHEN 'i' THEN x.indisreplident END),
+                c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits h WHERE h.inhparent = c.oid)
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             LEFT JOIN pg_publication_rel r ON r.prrelid = c.oid AND r.prpubid =
                 (SELECT oid FROM pg_publication WHERE pubname = \(publication.asText))
@@ -343,7 +345,7 @@ extension PostgresSourceSettings {
                 isPartitioned: row.isTrue(4), isLogged: row.isTrue(5),
                 isPublished: isAssumed ? row.isTrue(5) : row.isTrue(6),
                 isListed: row[7] != .null, id: row[8].string, entryID: row[7].string,
-                hasIdentity: row.isTrue(9))
+                hasIdentity: row.isTrue(9), hasHeirs: row.isTrue(10))
         }
         return PublicationCoverage(tables, self)
     }

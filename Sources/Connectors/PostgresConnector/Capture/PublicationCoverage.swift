@@ -20,6 +20,8 @@ struct PublicationCoverage {
         var entryID: String?
         /// Whether it has a replica identity, without which a published table rejects UPDATE.
         var hasIdentity = true
+        /// Whether other tables, which are not partitions, inherit from it.
+        var hasHeirs = false
     }
 
     private let settings: PostgresSourceSettings
@@ -146,6 +148,9 @@ struct PublicationCoverage {
         tablesByName[name].flatMap(destination).map(settings.capture.isCopied) ?? false
     }
 
+    /// The partitions that have no topic, because they belong to a copied table.
+    var partsOfCopies: [TableName] { tables.filter(isPartOfCopy).map(\.name) }
+
     /// The captured tables that are copied, in order.
     var copiedTables: [CatalogEntry.Placement] {
         var diverted: Set<TableName> = []
@@ -164,7 +169,7 @@ struct PublicationCoverage {
             CatalogEntry.Placement(
                 table: $0.name, ancestors: lineage($0).dropFirst().map(\.name),
                 listings: lineage($0).compactMap(\.entryID), isDiverted: diverted.contains($0.name),
-                isPending: isPending($0))
+                isPending: isPending($0), hasHeirs: $0.hasHeirs)
         }
     }
 

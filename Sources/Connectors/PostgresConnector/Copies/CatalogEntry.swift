@@ -14,6 +14,8 @@ struct CatalogEntry: Equatable, Sendable {
         var isDiverted = false
         /// Whether its copy must wait until the connector has added it to the publication.
         var isPending = false
+        /// Whether other tables, which are not partitions, inherit from it.
+        var hasHeirs = false
     }
 
     /// The primary key or, in its absence, the unique index that records use.

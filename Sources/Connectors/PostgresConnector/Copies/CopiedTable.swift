@@ -55,13 +55,14 @@ final class CopiedTable: Sendable {
         -> String?
     {
         let table = entry.placement.table
+        guard format.keySchema?.fields.count == key.count else {
+            return CopyMarker.missingKey(table)
+        }
         if entry.placement.isDiverted {
             return "not all changes of \(table) are produced under its name; capture either a "
                 + "partitioned table or its partitions, and publish every partition"
         }
-        guard format.keySchema?.fields.count == key.count else {
-            return CopyMarker.missingKey(table)
-        }
+
         let isCovered = entry.members.allSatisfy { member in
             member.storage == nil
                 || member.identity.map { key.allSatisfy($0.containsBytes) } ?? true
@@ -93,6 +94,9 @@ final class CopiedTable: Sendable {
             caveats.append(
                 "the months and days of \(column.name) become microseconds without "
                     + "interval.handling.mode=string")
+        }
+        if placement.hasHeirs {
+            caveats.append("the rows of tables that inherit from it are only in their own tables")
         }
         return caveats + (entry.hasRowFilter ? ["the publication's row filter omits changes"] : [])
     }

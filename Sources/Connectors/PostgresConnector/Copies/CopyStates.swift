@@ -32,6 +32,8 @@ struct CopyStates {
     /// The position for the `source` field of records.
     var position: LogPosition
     private var states: [String: State] = [:]
+    /// The topics that have markers.
+    private var reported: Set<String>
     /// The earliest cutoff of any table, or an earlier position.
     private var nextCutoff: LSN?
     private let fields: SourceFields
@@ -39,6 +41,7 @@ struct CopyStates {
 
     init(_ fields: SourceFields, after position: LogPosition, _ log: Logger) {
         ledger = CopyLedger(position.copies, fields.records.settings.copies)
+        reported = Set(ledger.topics.filter { [ledger] in ledger[$0]?.isEmpty == false })
         self.position = position
         self.fields = fields
         self.log = log
@@ -85,6 +88,14 @@ struct CopyStates {
         ledger[topic] = []
     }
 
+    /// Treats a topic as one without a table, unless it has markers. Returns whether it does so.
+    mutating func forgetIfUnreported(_ topic: String) -> Bool {
+        guard !reported.contains(topic) else { return false }
+        states[topic] = .stopped([])
+        ledger[topic] = nil
+        return true
+    }
+
     /// Reports a problem, and drops the table's changes until its definitions differ.
     ///
     /// - Parameter format: nil if the table has none.
@@ -104,6 +115,7 @@ struct CopyStates {
     }
 
     private mutating func emit(_ marker: CopyMarker, _ format: TableFormat, caveats: [String]) {
+        reported.insert(format.topic)
         let source = source(of: format.table)
         ledger.emit([fields.records.marker(marker, format, caveats: caveats, source: source)])
     }

@@ -88,15 +88,19 @@ final class TableCopies {
         states.pass(states.position.processed)
         let visible = try await control.beginView()
         unconfirmed.removeAll(where: visible.contains)
-        let placements = try await settings.coverage(control).copiedTables
+        let coverage = try await settings.coverage(control)
+        let placements = coverage.copiedTables
         let entries = try await catalog.entries(of: placements)
         try await control.endView()
         let tables = Dictionary(grouping: placements.compactMap { entries[$0.table] }) {
             settings.capture.names.topic(of: $0.placement.table)
         }
         let known = states.ledger.topics + settings.capture.copies.namedTopics
+        let parts = Set(coverage.partsOfCopies.map(settings.capture.names.topic))
         for topic in Set(known).union(tables.keys).sorted() {
             let found = tables[topic] ?? []
+            // The stream announces partitions too, although their changes have the root's name.
+            if found.isEmpty, parts.contains(topic), states.forgetIfUnreported(topic) { continue }
             try await update(topic, to: found, at: visible.end)
             if case .due = states[topic] { queue += found.filter { !$0.placement.isPending } }
         }

@@ -49,7 +49,7 @@ struct Overflow {
 
     /// Sets `text`.
     mutating func write(from values: inout Values, _ plan: borrowing RowPlan) throws(Misfit) {
-        // A column's index exceeds its parent's, so each struct is complete when its turn comes.
+        // A column's index exceeds its parent's, so each struct is complete when it is reached.
         var texts: [Int: [UInt8]] = [:]
         func append(_ name: String, _ json: some Collection<UInt8>, to parent: Int) {
             var text = texts.removeValue(forKey: parent) ?? []

@@ -112,7 +112,7 @@ package struct TableStatus: Equatable, Sendable {
         }
     }
 
-    /// The report as one line of JSON. If that exceeds `maxBytes`, the longest texts lose their
+    /// The report as one line of JSON. If that exceeds `maxBytes`, the longest strings lose their
     /// middles, because they start with the cause and end with the remedy.
     package var json: String {
         var text = json(limit: .max)
