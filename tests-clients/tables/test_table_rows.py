@@ -91,7 +91,8 @@ def recovered(lake, topic):
 
 
 def test_random_json_is_recovered_from_its_rows(lake):
-    chances = {f"t{seed}": random.Random(seed) for seed in range(FIRST_SEED, FIRST_SEED + SEEDS)}
+    # In seed 25, a field with the name of a `_kafka_` column overflows before it has a column.
+    chances = {f"t{seed}": random.Random(seed) for seed in [25, *range(FIRST_SEED, FIRST_SEED + SEEDS)]}
     written = {topic: [] for topic in chances}
     for topic in chances:
         lake.create(topic)

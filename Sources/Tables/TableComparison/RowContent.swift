@@ -67,16 +67,23 @@ struct RowContents {
             if field.name == KafkaColumns.overflow {
                 overflow = value.string.flatMap { try? JSONValue(parsing: $0) } ?? value
             } else if value != .null {
-                // A field of the record may have the name of one of these columns.
-                fields[isMetadata || !KafkaColumns.contains(name) ? name : field.name] = value
+                fields[isMetadata ? name : Self.label(ofField: name)] = value
             }
         }
         guard let members = overflow.object?.members else {
             if overflow != .null { fields[KafkaColumns.overflow] = overflow }
             return RowContent(fields: fields)
         }
-        for one in members { fields[one.name] = Self.merge(one.value, into: fields[one.name]) }
+        for one in members {
+            let label = Self.label(ofField: one.name)
+            fields[label] = Self.merge(one.value, into: fields[label])
+        }
         return RowContent(fields: fields)
+    }
+
+    /// A field of the record may have the name of one of the `KafkaColumns`.
+    private static func label(ofField name: String) -> String {
+        KafkaColumns.contains(name) ? "the field \(name)" : name
     }
 
     private static func merge(_ patch: JSONValue, into base: JSONValue?) -> JSONValue {
