@@ -270,6 +270,10 @@ def test_a_captured_database_keeps_working_and_names_a_missing_connector(lake): 
     database.sql("CREATE TABLE shop.high PARTITION OF shop.parts FOR VALUES FROM (10) TO (20);"
                  "INSERT INTO shop.parts VALUES (11, repeat('y', 3000000))")
     until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}, {"id": 11, "a": "y" * 3_000_000}])
+    database.sql("BEGIN; CREATE TABLE shop.brief PARTITION OF shop.parts FOR VALUES FROM (20) TO (30);"
+                 "INSERT INTO shop.parts VALUES (21, 'gone'); DROP TABLE shop.brief; COMMIT;"
+                 "UPDATE shop.parts SET a = 'y' WHERE id = 11")
+    until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}, {"id": 11, "a": "y"}])
     database.sql("BEGIN; ALTER PUBLICATION db SET (publish = 'insert'); DELETE FROM shop.parts WHERE id = 11;"
                  "ALTER PUBLICATION db SET (publish = 'insert, update, delete, truncate'); COMMIT")
     until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}])

@@ -36,6 +36,7 @@ final class TableCopies {
     /// The announced relations of copied tables.
     private var relations: [UInt32: (topic: String, message: LogicalMessage.Relation)] = [:]
     private var layouts: [UInt32: StreamedLayout] = [:]
+    private var lastAnnounced: UInt32?
     /// The keys that must be looked up before the current transaction ends, by topic.
     private var keys: [String: [[RowText.Value]]] = [:]
     /// The streamed transactions that no snapshot has seen yet. The stream can deliver a commit
@@ -245,6 +246,15 @@ final class TableCopies {
         relations[relation.id] = topic.map { ($0, relation) }
         layouts[relation.id] = nil
         if let topic, states[topic] == nil { copySoon(topic) }
+        // A partition whose changes have its root's name is announced directly after the root.
+        let previous = exchange(&lastAnnounced, with: relation.id)
+        let root = previous.flatMap(followed)?.table
+        let isRoot = root?.entry.isPartitioned == true && root?.entry.id == previous
+        guard let owner = isRoot ? root : followed(relation.id)?.table,
+            !owner.entry.members.contains(where: { $0.id == relation.id })
+        else { return }
+        // The catalog may never show this partition, if it is dropped before the next check.
+        copySoon(owner.format.topic)
     }
 
     /// Returns whether a relation's changes belong to a copied table.
