@@ -221,3 +221,15 @@ def test_a_wrong_key_of_a_nodes_worker_stops_the_start(new_server):
         node.spawn()
         assert node.process.wait(30) != 0
         assert f"martlet.connect.{key}" in node.tail(), node.tail()
+
+
+def test_a_stray_variable_does_not_stop_a_node(new_server, tmp_path, monkeypatch):
+    """Kubernetes sets these for a Service named martlet-connect-api."""
+    monkeypatch.setenv("MARTLET_CONNECT_API_SERVICE_PORT", "8083")
+    monkeypatch.setenv("MARTLET_CONNECT_API_PORT_8083_TCP", "tcp://127.0.0.1:8083")
+    api = ConnectWorker(tmp_path / "api", "")
+    node = new_server(**{"martlet.connect.enabled": "true", "martlet.connect.listeners": api.properties["listeners"]})
+    node.start()
+    api.process, api.output = node.process, node.output
+    wait_for(api.is_healthy, f"healthy worker:\n{api.tail()}", 30)
+    assert "ignoring the variable MARTLET_CONNECT_API_SERVICE_PORT" in node.output.read_text()

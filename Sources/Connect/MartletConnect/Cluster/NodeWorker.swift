@@ -41,18 +41,11 @@ public final class NodeWorker: Sendable {
     public init(
         node: [String: String], connectors: [ConnectorPlugin], build: String
     ) throws(ConfigError) {
-        var given = node.under(Self.prefix)
-        given["enabled"] = nil
-        for (name, value) in node where name.hasPrefix(WorkerSettings.javaPrefix) {
-            given[String(name.dropFirst(Self.prefix.count))] = nil
-            given[name] = value
-        }
-        properties = Self.defaults.merging(given) { $1 }
+        properties = Self.workerProperties(node)
         self.connectors = connectors
         self.build = build
         do throws(ConfigError) {
-            let servers = ["bootstrap.servers": "localhost"]
-            let settings = try WorkerSettings(servers.merging(properties) { $1 }, .distributed)
+            let settings = try Self.settings(properties)
             try Self.checkTLS(try settings.listeners(), of: "listeners", settings.restSecurity)
             try Self.checkTLS(
                 try settings.adminListeners() ?? [], of: "admin.listeners", settings.adminSecurity)
@@ -64,6 +57,34 @@ public final class NodeWorker: Sendable {
                     reason: "\(Self.prefix)\(unknown) is not a Connect worker setting")
             }
         } catch { throw error.under(Self.prefix) }
+    }
+
+    /// Returns the node's keys that have the prefix, but are not worker settings.
+    ///
+    /// - Throws: `ConfigError` for the first invalid key.
+    package static func unknownKeys(node: [String: String]) throws(ConfigError) -> [String] {
+        do throws(ConfigError) {
+            return try settings(workerProperties(node)).unused.map {
+                prefix + $0.trimmingPrefix(prefix)
+            }
+        } catch { throw error.under(prefix) }
+    }
+
+    private static func workerProperties(_ node: [String: String]) -> [String: String] {
+        var given = node.under(prefix)
+        given["enabled"] = nil
+        for (name, value) in node where name.hasPrefix(WorkerSettings.javaPrefix) {
+            given[String(name.dropFirst(prefix.count))] = nil
+            given[name] = value
+        }
+        return defaults.merging(given) { $1 }
+    }
+
+    private static func settings(_ properties: [String: String]) throws(ConfigError)
+        -> WorkerSettings
+    {
+        try WorkerSettings(
+            ["bootstrap.servers": "localhost"].merging(properties) { $1 }, .distributed)
     }
 
     private static func checkTLS(

@@ -1,19 +1,33 @@
 import KafkaConfig
+import Logging
 import MartletConnect
 import NodeCommands
 import Supervision
 import ToolSupport
 
 extension ConnectAddOn: RunnableAddOn {
+    /// Returns the unknown keys that variables set. Unlike those of a file, they are no error,
+    /// because Kubernetes and other platforms add variables with any prefix.
+    private func strayKeys() throws(ConfigError) -> [String] {
+        try NodeWorker.unknownKeys(node: properties).filter { variables[$0] != nil }
+    }
+
     /// Returns the worker without starting it.
     func worker() throws(ConfigError) -> NodeWorker {
-        try NodeWorker(
-            node: properties, connectors: StandaloneWorker.connectors + BuiltInConnectors.all,
+        let stray = try strayKeys()
+        return try NodeWorker(
+            node: properties.filter { !stray.contains($0.key) },
+            connectors: StandaloneWorker.connectors + BuiltInConnectors.all,
             build: Version.text)
     }
 
     package func start() throws -> @Sendable () async -> Void {
         let worker = try worker()
+        for key in try strayKeys() {
+            Logger(label: Self.label).warning(
+                "ignoring the variable \(variables[key] ?? ""): \(key) is not a Connect worker setting"
+            )
+        }
         worker.start(clients: clientProperties) { addresses in
             let console = Console()
             console.print("Martlet Connect is at \(addresses.joined(separator: ", "))")

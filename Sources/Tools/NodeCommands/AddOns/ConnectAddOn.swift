@@ -18,13 +18,17 @@ package struct ConnectAddOn: AddOn {
 
     /// The node's keys that begin with `martlet.connect.`.
     package let properties: [String: String]
+    /// The names of the environment variables that set some of these keys, by key.
+    package let variables: [String: String]
     /// How the worker's clients connect to the node.
     package var clientProperties: [String: String] = [:]
 
     /// Returns nil for a node without a worker.
     ///
     /// - Throws: `Failure` for an invalid key under `martlet.connect.`.
-    init?(_ config: BrokerConfig, _ code: any AddOnCode.Type) throws(Failure) {
+    init?(_ config: BrokerConfig, environment: [String: String], _ code: any AddOnCode.Type)
+        throws(Failure)
+    {
         guard config.flag(.martletConnectEnabled) else { return nil }
         guard config.isBroker else {
             throw Failure(
@@ -33,6 +37,11 @@ package struct ConnectAddOn: AddOn {
         }
         properties = config.staticConfigs.texts.filter {
             $0.key.hasPrefix(Self.label + ".") && $0.key != Self.memoryKey.name
+        }
+        let prefix = "MARTLET_CONNECT_"
+        variables = environment.keys.reduce(into: [:]) { variables, name in
+            guard let key = BrokerConfig.key(ofVariable: name, prefix: prefix) else { return }
+            variables["\(Self.label).\(key)"] = name
         }
         do { try code.check(self) } catch { throw Failure("\(error)") }
     }

@@ -35,7 +35,7 @@ enum ServerLauncher {
         let ignored = container?.warnings ?? KafkaVariables(environment).warningsIfIgnored
         for warning in ignored + settings.warnings { logger.warning("\(warning)") }
         var gateway = try GatewayAddOn(settings, isDefault: config == nil)
-        let connect = try ConnectAddOn(settings, code)
+        let connect = try ConnectAddOn(settings, environment: environment, code)
         var configuration = try starting {
             try ServerConfiguration(
                 settings, workingDirectory: FileManager.default.currentDirectoryPath)
