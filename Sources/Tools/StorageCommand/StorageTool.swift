@@ -37,7 +37,8 @@ package enum StorageTool: Tool {
                 .flag(
                     "--replacement",
                     help: "This controller replaces a lost voter. It takes no part in elections "
-                        + "until it has caught up with a leader."),
+                        + "until it has caught up with a leader."
+                ).abbreviated(to: "--rep"),
                 .flag(
                     "--ignore-formatted", "-g", help: "Skip directories that are already formatted."
                 ),

@@ -67,6 +67,15 @@ import Testing
         #expect(throws: Failure.self) { try parse("-l") }
     }
 
+    @Test func aNewOptionLeavesAbbreviationsToAnOlderOne() throws {
+        let specs: [OptionSpec] = [
+            .flag("--release", help: ""), .flag("--replace", help: "").abbreviated(to: "--rep"),
+        ]
+        for (given, meant) in ["--r": "--release", "--re": "--release", "--rep": "--replace"] {
+            #expect(try ParsedOptions([given], specs: specs, allowsAbbreviations: true).has(meant))
+        }
+    }
+
     @Test func validatesIntegerRanges() throws {
         let options = try ParsedOptions(["--topic", "12"], specs: Self.specs)
         #expect(try options.integer("--topic", Int32(1)...12) == 12)

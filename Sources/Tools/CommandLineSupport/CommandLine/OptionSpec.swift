@@ -23,6 +23,8 @@ package struct OptionSpec: Sendable {
     /// Whether the help omits the option, as for deprecated spellings and options used only by
     /// scripts.
     package let isHidden: Bool
+    /// The length of its shortest abbreviation, with the dashes.
+    package private(set) var minLength = 3
 
     private init(
         _ names: [String], _ value: Value, _ help: String, _ defaultValue: String?,
@@ -55,6 +57,15 @@ package struct OptionSpec: Sendable {
         _ names: String..., label: String, help: String, isHidden: Bool = false
     ) -> OptionSpec {
         OptionSpec(names, .optional(label), help, nil, false, isHidden)
+    }
+
+    /// Returns the option without the abbreviations that are shorter than `shortest`, so that an
+    /// older option keeps them.
+    package func abbreviated(to shortest: String) -> OptionSpec {
+        precondition(name.hasPrefix(shortest), "\(shortest) does not abbreviate \(name)")
+        var spec = self
+        spec.minLength = shortest.count
+        return spec
     }
 
     /// The main spelling.

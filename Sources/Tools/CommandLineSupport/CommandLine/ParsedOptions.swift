@@ -85,7 +85,9 @@ package struct ParsedOptions {
     ) -> OptionSpec? {
         if let spec = specs.first(where: { $0.names.contains(name) }) { return spec }
         guard allowsAbbreviations, name.hasPrefix("--"), name.count > 2 else { return nil }
-        let candidates = specs.filter { $0.names.contains { $0.hasPrefix(name) } }
+        let candidates = specs.filter {
+            name.count >= $0.minLength && $0.names.contains { $0.hasPrefix(name) }
+        }
         guard let first = candidates.first, candidates.allSatisfy({ $0.name == first.name }) else {
             return nil
         }
