@@ -15,6 +15,7 @@ import fastavro
 import pytest
 from confluent_kafka.admin import NewPartitions
 
+from iceberg_readers import use_pyiceberg
 from lake import TIMEOUT
 from martlet_server import wait_for
 
@@ -123,6 +124,7 @@ def test_integers_and_fractions_share_a_column(lake):
 
 
 def test_a_table_that_was_created_first_keeps_its_types_and_partitioning(lake):
+    use_pyiceberg()
     from pyiceberg import types
     from pyiceberg.partitioning import PartitionField, PartitionSpec
     from pyiceberg.schema import Schema
