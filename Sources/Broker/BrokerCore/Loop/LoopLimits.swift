@@ -14,7 +14,8 @@ public struct LoopLimits: Sendable {
     public var heldBytesPerConnection: Int = 1_048_576
     /// Requests of up to this many bytes do not count towards a connection's limit on in-flight
     /// bytes.
-    public var smallBytes: Int = MemoryBudget.smallBytes
+    public var smallBytes: Int = defaultSmallBytes
+    public static let defaultSmallBytes = 65_536
     /// The maximum number of unauthenticated connections on this loop.
     public var newcomers: Int = 1000
     /// The maximum number of fetch sessions: this loop's share of

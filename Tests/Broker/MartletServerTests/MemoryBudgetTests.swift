@@ -1,6 +1,8 @@
 import BrokerCore
 import Testing
 
+@testable import MartletServer
+
 /// Tests which connections may keep reading when memory is low.
 @Suite struct MemoryBudgetTests {
     private static let small = MemoryBudget.smallBytes

@@ -1,6 +1,8 @@
 import BrokerCore
 import Testing
 
+@testable import MartletServer
+
 /// Tests which requests overtake a slow one when memory is exhausted.
 @Suite struct SlowSenderTests {
     private static let size = 1 << 20

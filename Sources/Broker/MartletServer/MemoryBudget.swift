@@ -1,3 +1,5 @@
+import BrokerCore
+
 /// Tracks the total memory that connections hold for in-flight data and decides which connections
 /// may read more (`martlet.memory.max`).
 ///
@@ -12,16 +14,16 @@
 ///
 /// Invariants: a paused connection is not the favoured one; while any connection is paused, one is
 /// favoured.
-public struct MemoryBudget {
+struct MemoryBudget {
     /// An action to apply to a connection.
-    public enum Order: Equatable, Sendable {
+    enum Order: Equatable, Sendable {
         case pause(ConnectionID)
         case resume(ConnectionID)
         case close(ConnectionID)
     }
 
     /// A request that a connection has partly received.
-    public struct Frame: Equatable, Sendable {
+    struct Frame: Equatable, Sendable {
         /// Distinguishes the frames of a connection.
         var number: Int
         /// The size of the whole frame, in bytes.
@@ -31,7 +33,7 @@ public struct MemoryBudget {
         /// Whether the connection's previous large frame arrived within about a second.
         var isFromFastSender: Bool
 
-        public init(number: Int, size: Int, received: Int, isFromFastSender: Bool) {
+        init(number: Int, size: Int, received: Int, isFromFastSender: Bool) {
             self.number = number
             self.size = size
             progress = received / MemoryBudget.progressBytes
@@ -40,22 +42,22 @@ public struct MemoryBudget {
     }
 
     /// The bytes that a connection must receive to make progress.
-    public static let progressBytes = 4096
+    static let progressBytes = 4096
     /// The time after which a favoured connection blocks the budget, in ms.
-    public static let slowTurnMs: Int64 = 500
+    static let slowTurnMs: Int64 = 500
     /// A connection that holds at most this many bytes is never paused, even if memory is
     /// exhausted.
-    public static let smallBytes = 65_536
+    static let smallBytes = LoopLimits.defaultSmallBytes
     /// While memory is exhausted, only one connection with a large request is read. It is closed if
     /// it makes no progress for this many ms.
-    public static let stallTimeoutMs: Int64 = 5000
+    static let stallTimeoutMs: Int64 = 5000
 
     /// The maximum memory, in bytes, that all connections together may hold for in-flight data.
-    public let limit: Int
+    let limit: Int
     /// The memory, in bytes, that all connections currently hold for in-flight data.
-    public private(set) var total = 0
+    private(set) var total = 0
     /// Whether the limit is reached, in which case spare memory should be released.
-    public var isShort: Bool { total >= limit }
+    var isShort: Bool { total >= limit }
     private var held: [ConnectionID: Int] = [:]
     private var paused: Set<ConnectionID> = []
     private var favoured: ConnectionID?
@@ -71,11 +73,11 @@ public struct MemoryBudget {
     private var overtaking: [ConnectionID: (size: Int, since: Int64)] = [:]
 
     /// The total size of the frames that may overtake. A larger frame overtakes alone.
-    public var reserve: Int { limit / 4 }
+    var reserve: Int { limit / 4 }
     /// The number of connections that wait behind a slow one.
-    public var blockedCount: Int { isBlocked ? paused.count : 0 }
+    var blockedCount: Int { isBlocked ? paused.count : 0 }
 
-    public init(limit: Int) { self.limit = limit }
+    init(limit: Int) { self.limit = limit }
 
     /// Records that a connection now holds `bytes` of memory (0 once it is closed). Returns the
     /// connections whose reading must be paused or resumed as a result.
@@ -83,7 +85,7 @@ public struct MemoryBudget {
     /// - Parameters:
     ///   - frame: the frame being received, if the connection holds nothing else.
     ///   - now: monotonic, in ns.
-    public mutating func holds(
+    mutating func holds(
         _ connection: ConnectionID, _ bytes: Int, receiving frame: Frame? = nil, now: Int64
     ) -> [Order] {
         let before = held.updateValue(bytes, forKey: connection) ?? 0
@@ -138,7 +140,7 @@ public struct MemoryBudget {
     /// Lets frames overtake a slow connection, and returns orders to close the connections that
     /// have delayed others for `stallTimeoutMs`: those that are read but make no progress, and
     /// those that are still overtaking. Call this periodically while memory is exhausted.
-    public mutating func check(now: Int64) -> [Order] {
+    mutating func check(now: Int64) -> [Order] {
         guard let favoured else { return [] }
         if now - turnStart > Self.slowTurnMs * 1_000_000 { isBlocked = true }
         var orders = admitOvertakers(now).map(Order.resume)

@@ -1,7 +1,8 @@
+import BrokerCore
 import KafkaProtocol
 import Testing
 
-@testable import BrokerCore
+@testable import MartletServer
 
 /// Tests each connection limit at its value and one above it.
 @Suite struct ConnectionCountsTests {

@@ -1,60 +1,4 @@
-import ClusterController
-import KafkaConfig
-import KafkaSecurity
-
-/// Limits on the number of connections and on their creation rate. These Kafka configs can change
-/// at run time.
-public struct ConnectionLimits: Sendable {
-    /// `max.connections`: at this limit, no connection is accepted until one closes.
-    public var total = Int.max
-    /// `max.connection.creation.rate`: the maximum number of connections accepted per second.
-    public var rate = Int.max
-    /// `max.connections` and `max.connection.creation.rate` for one listener
-    /// (`listener.name.NAME.…`), defaulting to the broker's values.
-    public var listenerTotal = Int.max
-    public var listenerRate = Int.max
-    /// Whether the listener is exempt from the broker-wide limits, so that clients cannot lock
-    /// other nodes out. True for controller listeners, and for the inter-broker listener if clients
-    /// have a separate one.
-    public var isProtected = false
-    /// `max.connections.per.ip`: excess connections are closed immediately.
-    public var perAddress = Int.max
-    /// `max.connections.per.ip.overrides`, by address.
-    public var overrides: [String: Int] = [:]
-    /// The `connection_creation_rate` client quota of an address (KIP-612). Excess connections are
-    /// closed.
-    public var addressRate: @Sendable (String) -> Int = { _ in .max }
-
-    public init() {}
-
-    /// Creates the limits in force for a listener.
-    ///
-    /// - Parameter brokerListeners: the listeners for brokers and clients; any other is a
-    ///   controller listener.
-    public init(_ controller: Controller, listener: String, brokerListeners: [String]) {
-        let configs = controller.brokerConfigs
-        total = Int(configs.number(.maxConnections))
-        rate = Int(configs.number(.maxConnectionCreationRate))
-        listenerTotal = Int(configs.number(.maxConnections, listener: listener))
-        listenerRate = Int(configs.number(.maxConnectionCreationRate, listener: listener))
-        isProtected =
-            !brokerListeners.contains(listener)
-            || brokerListeners.count > 1
-                && listener == ReplicationSettings.interBrokerListener(controller)
-        perAddress = Int(configs.number(.maxConnectionsPerIP))
-        // An invalid value would have been rejected when it was set.
-        overrides = (try? BrokerConfigs.connectionsByAddress(configs)) ?? [:]
-        let quotas = controller.image.quotas
-        addressRate = { quotas.connectionRate(of: $0) ?? .max }
-    }
-
-    func limit(of address: String) -> Int {
-        guard !overrides.isEmpty else { return perAddress }
-        // Java writes IPv6 addresses without `::`.
-        return overrides[address] ?? NetworkAddress(address).flatMap { overrides["\($0)"] }
-            ?? perAddress
-    }
-}
+import BrokerCore
 
 /// A token bucket that limits an event rate and holds at most one second's worth of tokens.
 struct EventRate {
@@ -91,8 +35,8 @@ struct EventRate {
 }
 
 /// Counts a node's connections in total, by listener and by client address.
-public struct ConnectionCounts {
-    public private(set) var total = 0
+struct ConnectionCounts {
+    private(set) var total = 0
     private var byAddress: [String: Int] = [:]
     private var byListener: [String: Int] = [:]
     private var rate = EventRate()
@@ -103,10 +47,8 @@ public struct ConnectionCounts {
     /// not connected for a second are dropped from the table.
     private static let ratedAddresses = 4096
 
-    public init() {}
-
     /// Whether a listener may accept one more connection.
-    public enum Room: Equatable, Sendable {
+    enum Room: Equatable, Sendable {
         case now
         /// The connection count is at its limit: accept the next connection only after one closes.
         case whenOneEnds
@@ -115,7 +57,7 @@ public struct ConnectionCounts {
         case after(Int64)
     }
 
-    public mutating func room(
+    mutating func room(
         on listener: String, _ limits: ConnectionLimits, nowNs: Int64
     ) -> Room {
         guard limits.isProtected || total < limits.total,
@@ -129,7 +71,7 @@ public struct ConnectionCounts {
     }
 
     /// The verdict on an accepted connection.
-    public enum Admission: Equatable, Sendable {
+    enum Admission: Equatable, Sendable {
         case admitted
         /// The address has exceeded its connection limit; close the connection.
         case tooMany
@@ -139,7 +81,7 @@ public struct ConnectionCounts {
     }
 
     /// Counts an accepted connection until `ended` is called for it.
-    public mutating func accepted(
+    mutating func accepted(
         from address: String, on listener: String, _ limits: ConnectionLimits, nowNs: Int64
     ) -> Admission {
         total += 1
@@ -167,7 +109,7 @@ public struct ConnectionCounts {
     }
 
     /// Stops counting a connection that has closed.
-    public mutating func ended(from address: String, on listener: String) {
+    mutating func ended(from address: String, on listener: String) {
         guard let count = byAddress[address] else { return }
         total -= 1
         byAddress[address] = count > 1 ? count - 1 : nil
