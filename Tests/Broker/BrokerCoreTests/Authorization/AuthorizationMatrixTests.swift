@@ -126,6 +126,9 @@ import Testing
                 child.label?.lowercased().hasSuffix("errorcode") ?? false
             {
                 found.insert(KafkaError(rawValue: code) ?? .unknownServerError)
+                // Java's clients supply a text only for a null message.
+                let message = Mirror(reflecting: value).descendant("errorMessage") as? String
+                #expect(code == 0 || message != "", "\(type(of: value)) has an empty message")
             } else {
                 found.formUnion(errors(in: child.value))
             }

@@ -24,7 +24,7 @@ extension API {
 extension ListConfigResourcesRequest: RejectableRequest {}
 extension ListConfigResourcesResponse: TopLevelErrorResponse {}
 extension DescribeClientQuotasRequest: RejectableRequest {}
-extension DescribeClientQuotasResponse: TopLevelErrorResponse {}
+extension DescribeClientQuotasResponse: ExplainedErrorResponse {}
 extension DescribeUserScramCredentialsRequest: RejectableRequest {}
 extension DescribeUserScramCredentialsResponse: ExplainedErrorResponse {}
 
