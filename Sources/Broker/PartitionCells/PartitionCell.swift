@@ -26,6 +26,9 @@ public final class PartitionCell: @unchecked Sendable {
     @usableFromInline let replica: PartitionReplica
     /// The partition's traffic counters, protected by the cell's lock.
     package var traffic = Traffic()
+    /// The version of the fetcher plans that last moved the partition to another fetcher within a
+    /// leader epoch. Truncations that were planned before are void. Protected by the cell's lock.
+    package var fetcherMoveVersion: UInt64 = 0
     /// The followers' last fetches, protected by the cell's lock.
     package var repeatedFetches = RepeatedFetches()
     /// The work that waits for uploads, protected by the cell's lock.

@@ -58,7 +58,7 @@ struct FetcherPlans: Sendable {
     /// The highest version of any plan.
     private(set) var lastVersion: UInt64 = 0
     /// `num.replica.fetchers`
-    private let fetchersPerLeader: Int32
+    private var fetchersPerLeader: Int32
 
     /// The number of groups of led partitions. A change of leadership makes a loop visit one group.
     private static let ledGroups: Int32 = 64
@@ -75,6 +75,20 @@ struct FetcherPlans: Sendable {
     mutating func follow(_ cell: PartitionCell, leader: BrokerID, epoch: LeaderEpoch) {
         guard leader != .none else { return unfollow(ReplicaKey(cell)) }
         assign(cell, leader: leader, among: fetchersPerLeader, epoch: epoch)
+    }
+
+    /// Spreads the followed partitions over another number of fetchers for each leader.
+    mutating func resize(to count: Int32) {
+        guard exchange(&fetchersPerLeader, with: max(1, count)) != fetchersPerLeader else { return }
+        for (id, plan) in plans.sorted(by: { $0.key < $1.key }) where !id.isLed {
+            for (key, followed) in plan.partitions.sorted(by: {
+                ($0.key.topicID, $0.key.partition) < ($1.key.topicID, $1.key.partition)
+            }) {
+                let cell = followed.cell
+                follow(cell, leader: id.leader, epoch: followed.epoch)
+                if places[key] != id { cell.locked { _ in cell.fetcherMoveVersion = lastVersion } }
+            }
+        }
     }
 
     /// Stops fetching a partition that this node now leads, and has its followers' lag checked.

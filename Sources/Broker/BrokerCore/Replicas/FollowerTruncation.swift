@@ -123,6 +123,7 @@ struct FollowerTruncation: Sendable {
         leader == view.settings.nodeID
             ? replica.leaderEpoch == epoch && replica.log.config.access.isCopy
             : replica.follows(leader, in: epoch)
+                && cell.fetcherMoveVersion <= view.fetchers.lastVersion
     }
 
     private func prepare() throws(LogError) -> (end: Offset, needsCheckpoint: Bool)? {

@@ -27,6 +27,8 @@ final class ReplicaRebuild {
     private let cell: PartitionCell
     private let leader: LeaderQueries
     private unowned let loop: BrokerLoop
+    /// The view in which the fetcher had the partition.
+    private let view: BrokerView
     /// Receives the reason for a failure, or `nil` if fetching can resume.
     private let then: (String?, ClockReading) -> Void
     private var hasUsedStore = false
@@ -39,6 +41,7 @@ final class ReplicaRebuild {
         self.cell = cell
         self.leader = leader
         self.loop = loop
+        view = loop.view
         self.then = then
     }
 
@@ -144,7 +147,7 @@ final class ReplicaRebuild {
             target: .init(
                 kind: .restart(state, wallMs: now.wallMs), offset: state.offset,
                 hasDiverged: cause == .diverged),
-            view: loop.view)
+            view: view)
         loop.inBackground({ $0 = truncation.run() }) { [self] _, now in
             guard cell.locked({ $0.log.localStartOffset }) == state.offset,
                 logEndOffset == state.offset

@@ -48,7 +48,7 @@ final class PartitionReconciler {
 
     /// Takes the current image as the one that `apply` continues from.
     func start() {
-        cordonDirectories()
+        applyNodeConfigs()
         coordinators.resetTopicChanges(at: metadata.lastOffset.rawValue)
     }
 
@@ -118,12 +118,14 @@ final class PartitionReconciler {
             for name in logs.table.idsByName.keys.sorted() {
                 context.wake(logs.table.setConfig(logs.config(of: name), of: name))
             }
-            cordonDirectories()
+            applyNodeConfigs()
         }
     }
 
-    private func cordonDirectories() {
-        directoryReports.cordon(metadata.controller.brokerConfigs.list(.cordonedLogDirs))
+    private func applyNodeConfigs() {
+        let configs = metadata.controller.brokerConfigs
+        directoryReports.cordon(configs.list(.cordonedLogDirs))
+        logs.table.setFetchersPerLeader(Int32(clamping: configs.number(.numReplicaFetchers)))
     }
 
     /// Assigns a replica its role again, because its `ResumeMarker` has changed.

@@ -105,6 +105,9 @@ final class PartitionTable {
         return wakes
     }
 
+    /// Applies `num.replica.fetchers`.
+    func setFetchersPerLeader(_ count: Int32) { fetchers.resize(to: count) }
+
     /// Applies changed configuration to a topic's logs. Returns the followers' fetches to wake,
     /// because turning tiering off raises the log start offset.
     func setConfig(_ config: LogConfig, of topic: String) -> [WaitTicket] {
