@@ -46,6 +46,19 @@ import Testing
         #expect(sums(run { $0.tell(Caller(loop: 0, request: 3)) }) == [3])
     }
 
+    @Test mutating func responseTimesOutOnceAndItsWriteStays() {
+        shard.settings.commitTimeoutMs = 100
+        activate()
+        _ = run { $0.add([1], for: Caller(loop: 0, request: 1)) }
+        let later = ClockReading(wallMs: 1050, monotonicMs: 55)
+        _ = shard.run(&log, now: later) { $0.add([2], for: Caller(loop: 0, request: 2)) }
+        #expect(shard.nextDeadline == 105 && shard.takeOverdue(now: later).isEmpty)
+        var output = CoordinatorShard<CounterMachine>.Output()
+        output.replies = shard.takeOverdue(now: ClockReading(wallMs: 1100, monotonicMs: 105))
+        #expect(errors(output) == [.coordinatorNotAvailable] && shard.nextDeadline == 155)
+        #expect(sums(shard.committed(upTo: Offset(2))) == [3])
+    }
+
     @Test mutating func freesReleasedResponsesWhileOthersWait() throws {
         activate()
         _ = run { $0.add([1], for: Caller(loop: 0, request: 1)) }

@@ -89,6 +89,8 @@ extension CoordinatorServices {
         guard allows(operation, .transactionalID, id, context) else {
             return .failure(.transactionalIDAuthorizationFailed)
         }
-        return view.transactionShard(of: id).map { .success($0) } ?? .failure(.notCoordinator)
+        guard let shard = view.transactionShard(of: id) else { return .failure(.notCoordinator) }
+        if operation == .write, let error = shard.writeError { return .failure(error) }
+        return .success(shard)
     }
 }

@@ -63,6 +63,8 @@ extension BrokerLoop: CoordinatorServices {
             consult(
                 shard, now: now, { machine, reply, _ in machine.verifyPartitions(addition, reply) },
                 then: finish)
+        } else if let error = shard?.writeError {
+            finish(.failure(error), now)
         } else {
             consult(shard, now: now, { $0.addPartitions(addition, $1, $2) }) { result, now in
                 finish(result.map { [:] }, now)

@@ -1,6 +1,5 @@
 import KafkaCoordinators
 import KafkaProtocol
-import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
@@ -35,14 +34,19 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     private var awaited: Offset?
     private var armed: Int64?
 
-    /// - Parameter compression: the codec for the batches that the coordinator writes.
-    init(
-        _ partition: PartitionCell, lock: any PartitionLock, compression: CompressionType = .none
-    ) {
+    init(_ partition: PartitionCell, lock: any PartitionLock, settings: ShardSettings) {
         self.partition = partition
         self.lock = lock
-        shard.compression = compression
+        shard.settings = settings
     }
+
+    /// The error for a write that must fail instead of waiting for more in-sync replicas.
+    var writeError: KafkaError? {
+        partition.locked { $0.leaderEpoch != nil && $0.lacksReplicas }
+            ? .coordinatorNotAvailable : nil
+    }
+
+    var state: CoordinatorShard<Machine>.State { lock.locked { shard.state } }
 
     /// The work that the event loop does after it releases the coordinator's lock: sending
     /// responses, executing commands, and registering for the next commit and timer.
@@ -103,6 +107,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
             } else {
                 outcome.output = shard.committed(upTo: outcome.log.highWatermark)
             }
+            outcome.output.replies += shard.takeOverdue(now: now)
         }
         deliver(outcome, on: loop, now)
     }
@@ -141,11 +146,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     }
 
     /// Returns whether this shard is already active or loading in `epoch`.
-    func serves(_ epoch: LeaderEpoch) -> Bool {
-        lock.enter()
-        defer { lock.leave() }
-        return shard.state == .active(epoch) || shard.state == .loading(epoch)
-    }
+    func serves(_ epoch: LeaderEpoch) -> Bool { [.active(epoch), .loading(epoch)].contains(state) }
 
     // MARK: Leadership, on the controller's thread
 

@@ -3,7 +3,7 @@ import ClusterController
 import ClusterPeers
 public import KafkaConfig
 import KafkaProtocol
-import KafkaRecords
+
 import KafkaReplication
 import KafkaWire
 import LogStorage
@@ -72,10 +72,9 @@ public final class NodeController {
         channel = ControllerChannel(
             context, metadata: metadata, quorum: quorum, role: role, peers: peers)
         logs = LocalLogs(context, metadata: metadata)
-        let codec = metadata.controller.brokerConfigs.number(.offsetsTopicCompressionCodec)
         coordinators = NodeCoordinators(
             environment: context.environment, seed: context.random.next(),
-            groupCompression: Int8(exactly: codec).flatMap(CompressionType.init) ?? .none)
+            configs: context.options.staticConfigs)
         views = ViewBuilder(
             context, metadata: metadata, quorum: quorum, logs: logs, coordinators: coordinators)
         producerIDs = ProducerIDBlock(context, channel: channel)

@@ -1,7 +1,7 @@
 import ClusterController
+import KafkaConfig
 import KafkaCoordinators
 import KafkaProtocol
-import KafkaRecords
 import KafkaReplication
 import KafkaText
 import KafkaWire
@@ -17,7 +17,7 @@ final class NodeCoordinators {
     private(set) var topicChanges = GroupTopicChanges(since: -1)
     private let environment: NodeEnvironment
     private var random: SplitMix64
-    private let groupCompression: CompressionType
+    private let configs: ConfigSet
 
     /// The work that results from coordinator changes: logs to load, tasks for the event loops, and
     /// error responses for the requests that were waiting.
@@ -30,10 +30,10 @@ final class NodeCoordinators {
 
     /// - Parameters:
     ///   - seed: the seed of the generators from which the state machines create member ids.
-    ///   - groupCompression: `offsets.topic.compression.codec`
-    init(environment: NodeEnvironment, seed: UInt64, groupCompression: CompressionType) {
+    ///   - configs: the node's static configs.
+    init(environment: NodeEnvironment, seed: UInt64, configs: ConfigSet) {
         self.environment = environment
-        self.groupCompression = groupCompression
+        self.configs = configs
         random = SplitMix64(seed: seed)
     }
 
@@ -49,22 +49,22 @@ final class NodeCoordinators {
         switch cell.topicPartition.topic {
         case TopicName.consumerOffsets:
             let generator = SplitMix64(seed: random.next())
-            update(cell, &cells.groups[number], groupCompression) { _ in
+            update(cell, &cells.groups[number], .groups(configs)) { _ in
                 GroupMachine(random: generator)
             }
         case TopicName.transactionState:
-            update(cell, &cells.transactions[number]) {
+            update(cell, &cells.transactions[number], ShardSettings()) {
                 TransactionMachine(coordinatorEpoch: $0)
             }
         case TopicName.shareGroupState:
-            update(cell, &cells.shares[number]) { _ in ShareMachine() }
+            update(cell, &cells.shares[number], .shares(configs)) { _ in ShareMachine() }
         default: break
         }
     }
 
     private func update<Machine>(
         _ cell: PartitionCell, _ shard: inout ShardCell<Machine>?,
-        _ compression: CompressionType = .none, _ make: @escaping @Sendable (LeaderEpoch) -> Machine
+        _ settings: ShardSettings, _ make: @escaping @Sendable (LeaderEpoch) -> Machine
     ) {
         guard let epoch = cell.locked({ $0.leaderEpoch }) else {
             if let shard { complete(shard.deactivate()) }
@@ -76,7 +76,7 @@ final class NodeCoordinators {
         } else {
             if let shard { complete(shard.deactivate()) }
             current = ShardCell<Machine>(
-                cell, lock: environment.makeLock(), compression: compression)
+                cell, lock: environment.makeLock(), settings: settings)
             shard = current
         }
         guard !current.serves(epoch) else { return }

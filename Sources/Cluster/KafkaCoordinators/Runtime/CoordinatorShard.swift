@@ -1,5 +1,5 @@
 public import KafkaProtocol
-public import KafkaRecords
+import KafkaRecords
 public import KafkaWire
 
 /// One partition of a coordinator: its machine, its load state, and the responses that wait for the
@@ -34,24 +34,32 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     }
 
     private enum HeldEffect {
-        case reply(CoordinatorReply)
+        /// A response, and when it times out (monotonic ms).
+        case reply(CoordinatorReply, deadlineMs: Int64)
         case command(Machine.Command)
+        /// A response that has timed out.
+        case overdue
     }
 
     public private(set) var state = State.inactive
-    /// The compression for appended records (`offsets.topic.compression.codec`).
-    public var compression = CompressionType.none
+    public var settings = ShardSettings()
     private var machine: Machine?
     private var held: [(required: Offset, item: HeldEffect)] = []
     private var heldStart = 0
+    /// The earliest deadline of a waiting response, or an earlier instant (monotonic ms).
+    private var nextTimeoutMs = Int64.max
 
     public init() {}
 
     /// The offset that the high watermark must reach before the next waiting response or command is
     /// released, or `nil` if none is waiting.
     public var waitsFor: Offset? { heldStart < held.count ? held[heldStart].required : nil }
-    /// When `timersDue` is to be called, in monotonic milliseconds.
-    public var nextDeadline: Int64? { isActive ? machine?.nextDeadline : nil }
+    /// When `timersDue` and `takeOverdue` are to be called, in monotonic milliseconds.
+    public var nextDeadline: Int64? {
+        guard isActive else { return nil }
+        let next = min(machine?.nextDeadline ?? .max, nextTimeoutMs)
+        return next == .max ? nil : next
+    }
     public var isActive: Bool { if case .active = state { true } else { false } }
 
     /// The error with which operations are currently rejected, or `nil` if the shard is active.
@@ -135,6 +143,24 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         return output
     }
 
+    /// Fails the responses that have waited for `commitTimeoutMs`. Their writes stay in the log,
+    /// and may still be committed.
+    public func takeOverdue(now: ClockReading) -> [(caller: Caller, result: WaitResult)] {
+        guard nextTimeoutMs <= now.monotonicMs else { return [] }
+        nextTimeoutMs = .max
+        var replies: [(caller: Caller, result: WaitResult)] = []
+        for index in heldStart..<held.count {
+            guard case .reply(let reply, let deadlineMs) = held[index].item else { continue }
+            guard deadlineMs <= now.monotonicMs else {
+                nextTimeoutMs = deadlineMs
+                break
+            }
+            replies.append((reply.caller, reply.onLoss(.coordinatorNotAvailable)))
+            held[index].item = .overdue
+        }
+        return replies
+    }
+
     /// Appends one queued write to the log, or holds a queued response or command until the log is
     /// committed. Returns an error if the machine's state no longer matches the log.
     ///
@@ -148,13 +174,13 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
             switch item {
             case .append(let records, .coordinator):
                 let batch = try CoordinatorBatch.encode(
-                    records, .coordinator, compression: compression, now: now.wallMs)
+                    records, .coordinator, compression: settings.compression, now: now.wallMs)
                 if case .failure(let error) = log.append(batch, transactionVersion: 0) {
                     return error
                 }
             case .append(let records, let writer):
                 let batch = try CoordinatorBatch.encode(
-                    records, writer, compression: compression, now: now.wallMs)
+                    records, writer, compression: settings.compression, now: now.wallMs)
                 switch log.append(batch, transactionVersion: 0) {
                 case .success(let base):
                     for (index, record) in records.enumerated() {
@@ -169,7 +195,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
                 case .success: machine.replay(marker)
                 case .failure(let error): rejected = error
                 }
-            case .reply(let reply): hold(reply, at: log.endOffset, &rejected)
+            case .reply(let reply): hold(reply, at: log.endOffset, &rejected, now)
             case .perform(let command): held.append((log.endOffset, .command(command)))
             }
             return nil
@@ -179,17 +205,17 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     }
 
     private func hold(
-        _ reply: CoordinatorReply, at offset: Offset, _ rejected: inout KafkaError?
+        _ reply: CoordinatorReply, at offset: Offset, _ rejected: inout KafkaError?,
+        _ now: ClockReading
     ) {
-        guard let error = rejected else { return held.append((offset, .reply(reply))) }
-        rejected = nil
-        held.append(
-            (
-                offset,
-                .reply(
-                    CoordinatorReply(
-                        caller: reply.caller, result: reply.onLoss(error), onLoss: reply.onLoss))
-            ))
+        var reply = reply
+        if let error = rejected.take() {
+            reply = CoordinatorReply(
+                caller: reply.caller, result: reply.onLoss(error), onLoss: reply.onLoss)
+        }
+        let deadlineMs = settings.commitTimeoutMs.map { now.monotonicMs + $0 } ?? .max
+        nextTimeoutMs = min(nextTimeoutMs, deadlineMs)
+        held.append((offset, .reply(reply, deadlineMs: deadlineMs)))
     }
 
     private func release(upTo highWatermark: Offset, _ output: inout Output) {
@@ -197,8 +223,9 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
             held[heldStart].required <= highWatermark || PlantedBug.earlyAnswer.isPlanted
         {
             switch held[heldStart].item {
-            case .reply(let reply): output.replies.append((reply.caller, reply.result))
+            case .reply(let reply, _): output.replies.append((reply.caller, reply.result))
             case .command(let command): output.commands.append(command)
+            case .overdue: break
             }
             heldStart += 1
         }
@@ -218,7 +245,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     ) {
         sometimes(.coordinatorLosesAnswers, when: heldStart < held.count)
         for (_, item) in held[heldStart...] {
-            if case .reply(let reply) = item {
+            if case .reply(let reply, _) = item {
                 output.replies.append((reply.caller, reply.onLoss(error)))
             }
         }

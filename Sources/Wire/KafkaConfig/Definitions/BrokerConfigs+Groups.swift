@@ -17,9 +17,10 @@ extension BrokerConfigs {
             "Milliseconds that the group coordinator accumulates writes before appending them; -1 "
                 + "adapts to the load."
         ),
-        irrelevant(
+        implemented(
             "offsets.commit.timeout.ms", .int, "5000", .atLeast(1), .high, .readOnly,
-            "Milliseconds that an offset commit waits to be replicated."),
+            "Milliseconds that a response of the group coordinator waits for replication before it "
+                + "becomes COORDINATOR_NOT_AVAILABLE. If the key is not set, there is no limit."),
         irrelevant(
             "offsets.load.buffer.size", .int, "5242880", .atLeast(1), .high, .readOnly,
             "Size in bytes of each read from `__consumer_offsets` when offsets are loaded."),

@@ -40,17 +40,20 @@ extension BrokerConfigs {
         implemented(
             "group.share.max.share.sessions", .int, "2000", .atLeast(1), .medium, .readOnly,
             "Maximum number of share sessions per broker."),
-        irrelevant(
+        unsupported(
             "group.share.persister.class.name", .string,
             "org.apache.kafka.server.share.persister.DefaultStatePersister", .any, .medium,
             .readOnly,
-            "Class that persists share group state."
+            "Class that persists share group state.",
+            instead: "Use the built-in store, `__share_group_state`"
         ).hidden,
-        irrelevant(
+        unsupported(
             "group.share.dlq.manager.class.name", .string,
             "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", .any, .medium,
             .readOnly,
-            "Class that writes share group records to dead-letter topics."
+            "Class that writes share group records to dead-letter topics.",
+            instead:
+                "Choose a dead-letter topic with a group's `errors.deadletterqueue.topic.name`"
         ).hidden,
         implemented(
             "share.coordinator.state.topic.num.partitions", .int, "50", .atLeast(1), .high,
@@ -77,7 +80,7 @@ extension BrokerConfigs {
         irrelevant(
             "share.coordinator.load.buffer.size", .int, "5242880", .atLeast(1), .high, .readOnly,
             "Size in bytes of each read from `__share_group_state` when state is loaded."),
-        irrelevant(
+        implemented(
             "share.coordinator.state.topic.compression.codec", .int, "0", .any, .high, .readOnly,
             "Compression codec of `__share_group_state`: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),
         irrelevant(
