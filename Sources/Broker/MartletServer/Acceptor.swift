@@ -5,6 +5,7 @@ import ListeningSockets
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import NIOSSL
 
 /// The address that a listener binds to.
 public struct Binding: Sendable, Equatable {
@@ -45,7 +46,8 @@ final class Acceptor: @unchecked Sendable {
     private let certificates: NodeCertificates
     private let log: EventLog
     private let connections = OpenConnections()
-    private let brokerListeners: [String]
+    /// The names of the listeners for brokers and clients.
+    private let brokerListeners: NIOLockedValueBox<[String]>
     private var loops: [ObjectIdentifier: LoopShell] = [:]
     private let lock = NIOLock()
     private var nextID: UInt64 = 1
@@ -66,7 +68,7 @@ final class Acceptor: @unchecked Sendable {
         settings: ConnectionSettings, certificates: NodeCertificates, log: EventLog
     ) {
         self.acceptGroup = acceptGroup
-        self.brokerListeners = brokerListeners
+        self.brokerListeners = NIOLockedValueBox(brokerListeners)
         self.settings = settings
         self.certificates = certificates
         self.log = log
@@ -84,12 +86,32 @@ final class Acceptor: @unchecked Sendable {
         connections.observe { [unowned node] in node.connectionAccepted() }
         connections.follow { [unowned node, brokerListeners] name in
             ConnectionLimits(
-                node.view.controller, listener: name, brokerListeners: brokerListeners)
+                node.view.controller, listener: name,
+                brokerListeners: brokerListeners.withLockedValue { $0 })
         }
     }
 
     /// Binds a listener without accepting connections yet.
     func bind(_ binding: Binding) throws -> any Channel {
+        try bind(binding, firstFrameLimit: logins.frameBytes[binding.name]) { _ in true }
+    }
+
+    /// Binds a listener that is added at run time, without accepting connections yet.
+    ///
+    /// - Parameter admit: decides on a connection's event loop whether to serve it.
+    func add(
+        _ binding: Binding, firstFrameLimit: Int?, admit: @escaping @Sendable (any Channel) -> Bool
+    ) throws -> any Channel {
+        brokerListeners.withLockedValue { $0.append(binding.name) }
+        return try bind(binding, firstFrameLimit: firstFrameLimit, admit: admit)
+    }
+
+    /// Forgets an added listener that has been closed.
+    func remove(_ name: String) { brokerListeners.withLockedValue { $0.removeAll { $0 == name } } }
+
+    private func bind(
+        _ binding: Binding, firstFrameLimit: Int?, admit: @escaping @Sendable (any Channel) -> Bool
+    ) throws -> any Channel {
         var bootstrap = ServerBootstrap(group: acceptGroup, childGroup: group)
             .serverChannelInitializer { [connections, log] channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -107,7 +129,13 @@ final class Acceptor: @unchecked Sendable {
             .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelOption(.recvAllocator, value: Self.reading)
             .childChannelInitializer { [self] channel in
-                channel.eventLoop.makeCompletedFuture { try adopt(channel, binding) }
+                channel.eventLoop.makeCompletedFuture {
+                    // Take the TLS settings first, because a listener loses them once it admits no
+                    // more.
+                    let tls = certificates.serverHandler(of: binding.name)
+                    guard admit(channel) else { throw ChannelError.ioOnClosedChannel }
+                    try adopt(channel, binding, tls, firstFrameLimit)
+                }
             }
         if let bytes = settings.sendBufferBytes {
             bootstrap = bootstrap.childChannelOption(.socketOption(.so_sndbuf), value: .init(bytes))
@@ -135,15 +163,17 @@ final class Acceptor: @unchecked Sendable {
         channel.setOption(ChannelOptions.autoRead, value: true).cascade(to: nil)
     }
 
-    private func adopt(_ channel: any Channel, _ binding: Binding) throws {
+    private func adopt(
+        _ channel: any Channel, _ binding: Binding, _ tls: NIOSSLServerHandler?,
+        _ firstFrameLimit: Int?
+    ) throws {
         guard let loop = loops[ObjectIdentifier(channel.eventLoop)] else {
             preconditionFailure("a connection was accepted before the node was ready")
         }
-        let tls = certificates.serverHandler(of: binding.name)
         let handler = ConnectionHandler(
             id: ConnectionID(takeID()), listener: binding.name, serves: binding.serves, loop: loop,
             socket: tls == nil ? try DirectSocket(channel) : nil, frameLimit: frameLimit,
-            firstFrameLimit: logins.frameBytes[binding.name])
+            firstFrameLimit: firstFrameLimit)
         let pipeline = channel.pipeline.syncOperations
         if let tls {
             try pipeline.addHandlers([

@@ -17,6 +17,8 @@ final class ClientListeners: @unchecked Sendable {
         /// The node is stopping, or has failed for the given reason.
         case closed(String)
     }
+    /// The listeners that dynamic configs add.
+    let added: AddedListeners
     private let acceptor: Acceptor
     private let bindings: [Binding]
     private let condition = ConditionLock(value: false)
@@ -27,7 +29,8 @@ final class ClientListeners: @unchecked Sendable {
 
     /// Reserves the listeners' ports without listening yet. For a listener configured with port 0,
     /// `ports` then has the port that the system chose.
-    init(_ bindings: [Binding], _ acceptor: Acceptor) throws(NodeError) {
+    init(_ bindings: [Binding], _ acceptor: Acceptor, added: AddedListeners) throws(NodeError) {
+        self.added = added
         var held: [BoundSocket] = []
         var bindings = bindings
         for index in bindings.indices {
@@ -80,7 +83,7 @@ final class ClientListeners: @unchecked Sendable {
     }
 
     /// The addresses on which clients can connect.
-    var addresses: [SocketAddress] { bound.withLockedValue { $0 } }
+    var addresses: [SocketAddress] { bound.withLockedValue { $0 } + added.addresses }
 
     /// Runs `action` once clients can connect, or immediately if they already can.
     func whenOpen(_ action: @escaping @Sendable () -> Void) {
@@ -110,6 +113,7 @@ final class ClientListeners: @unchecked Sendable {
         let last = state
         state = .closed(reason)
         condition.unlock(withValue: true)
+        added.stop()
         guard case .open(let channels) = last else { return }
         for channel in channels { try channel.close().wait() }
     }

@@ -22,6 +22,7 @@ final class NodeSecurity: Sendable {
     private struct State {
         var logins: SaslOptions
         var config: BrokerConfig?
+        var addedListeners: [ListenerEndpoint] = []
         /// The dynamic TLS and SASL configs that were last tried, and the error if they could not
         /// be applied.
         var attempted = DynamicSecurityConfigs()
@@ -56,6 +57,9 @@ final class NodeSecurity: Sendable {
 
     /// The SASL settings in effect.
     var logins: SaslOptions { state.withLock { $0.logins } }
+
+    /// The listeners that the dynamic configs in effect add.
+    var addedListeners: [ListenerEndpoint] { state.withLock { $0.addedListeners } }
 
     /// The node's file, overridden by the dynamic TLS and SASL configs in effect.
     var config: BrokerConfig? { state.withLock { $0.config } }
@@ -104,10 +108,11 @@ final class NodeSecurity: Sendable {
 
     /// Returns the reason why an AlterConfigs request that results in `configs` must be rejected,
     /// or `nil`. It blocks while it reads the stores and tries a handshake.
-    func validate(_ configs: DynamicSecurityConfigs) -> String? {
+    func validate(_ configs: DynamicSecurityConfigs, beside listeners: AddedListeners) -> String? {
         guard let file else { return nil }
         do throws(NodeError) {
             let settings = try SecuritySettings(file, overriddenBy: configs, isAlone: isAlone)
+            try listeners.validate(settings.addedListeners)
             let isRepeated = state.withLock { $0.attempted == configs }
             try certificates.validateRotation(to: settings.tls, rereads: isRepeated)
             return nil
@@ -134,6 +139,7 @@ final class NodeSecurity: Sendable {
             certificates.install(stores)
             state.logins = settings.logins
             state.config = settings.source
+            state.addedListeners = settings.addedListeners
             state.failure = nil
             let names = configs.names.filter(BrokerConfigs.isDynamicSecurityKey)
             log.report(.connection(.securityConfigsApplied(names)))

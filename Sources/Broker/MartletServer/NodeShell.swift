@@ -43,19 +43,17 @@ final class NodeShell: @unchecked Sendable {
     /// `nil` on a node that has no quorum settings, or is not a broker.
     private var watchdog: LoopWatchdog?
     let maintenance: MaintenanceThread
-    /// `nil` on a node without TLS.
-    let certificateChecks: CertificateChecks?
+    let certificateChecks: CertificateChecks
     private var limits = LoopLimits()
     let memory: MemoryGate
-    let misrouted = MisroutedConnections()
+    let peerFaults: PeerFaults
     let tables = TableWatch()
     var logins: CredentialVerifiers { security.checks }
     /// The node's file, overridden by the dynamic TLS and SASL configs in effect.
     var securityConfig: BrokerConfig? { security.config }
     /// The metrics that the node's threads report.
     let fold = MetricsAggregator()
-    /// Called at most once, when the node is ready to accept clients.
-    private let nodeServes: @Sendable () throws -> Void
+    private let clients: ClientListeners
     /// Called at most once, when the node fails fatally.
     private let nodeFailed: @Sendable (String) -> Void
 
@@ -63,10 +61,11 @@ final class NodeShell: @unchecked Sendable {
         view: BrokerView, environment: NodeEnvironment, files: DescriptorRecovery,
         pool: IOThreads, log: EventLog, security: NodeSecurity,
         maintenance: MaintenanceThread, memoryMax: Int,
-        nodeServes: @escaping @Sendable () throws -> Void,
+        clients: ClientListeners,
         nodeFailed: @escaping @Sendable (String) -> Void
     ) {
-        self.nodeServes = nodeServes
+        self.clients = clients
+        self.peerFaults = PeerFaults(log)
         self.maintenance = maintenance
         self.certificateChecks = CertificateChecks(security.certificates, log)
         self.memory = MemoryGate(limit: memoryMax, maintenance: maintenance, log: log)
@@ -97,7 +96,8 @@ final class NodeShell: @unchecked Sendable {
         peers.frameBytes = limits.frameBytes
         peers.clientID = "broker-\(view.settings.nodeID.rawValue)"
         peers.clusterID = view.settings.clusterID
-        peers.misrouted = { [misrouted, log] in misrouted.record(node: $0, at: $1, in: log) }
+        peers.misrouted = { [peerFaults] in peerFaults.misrouted(node: $0, at: $1) }
+        peers.contacted = { [peerFaults] in peerFaults.record($0) }
         peerSettings = peers
         var limits = limits
         limits.loopCount = Int32(eventLoops.count)
@@ -111,7 +111,9 @@ final class NodeShell: @unchecked Sendable {
             let core = BrokerLoop(
                 index: Int32(index), view: view, limits: limits,
                 random: SplitMix64(seed: seeds.next()), logins: settings)
-            core.securityConfigValidator = { [security] in security.validate($0) }
+            core.securityConfigValidator = { [security, clients] in
+                security.validate($0, beside: clients.added)
+            }
             return LoopShell(
                 core: core, eventLoop: eventLoop, node: self, clock: clock, log: log,
                 peers: peers, certificates: certificates, links: security.links)
@@ -125,7 +127,7 @@ final class NodeShell: @unchecked Sendable {
     }
 
     /// Watches the event loops from `eventLoop`, which is not one of them.
-    func watchLoops(from eventLoop: any EventLoop, _ clients: ClientListeners) throws {
+    func watchLoops(from eventLoop: any EventLoop) throws {
         let peers = PeerShell(
             eventLoop: eventLoop, clock: clock, settings: peerSettings,
             certificates: security.certificates)
@@ -201,7 +203,7 @@ final class NodeShell: @unchecked Sendable {
     /// Prepares for a connection that the calling thread has accepted.
     func connectionAccepted() {
         maintenance.request(.descriptors)
-        if certificateChecks?.connectionAccepted() == true { maintenance.request(.certificates) }
+        if certificateChecks.connectionAccepted() { maintenance.request(.certificates) }
     }
 
     /// Requests a check of the key stores if a request to another node has failed, because a new
@@ -426,16 +428,30 @@ final class NodeShell: @unchecked Sendable {
         switch security.follow(effects.view ?? view, startsServing: effects.serves) {
         case .unchanged: return true
         case .changed(let logins):
+            // A listener must be closed before its SASL settings go, and opened after they arrive.
+            let isOpen = clients.isOpen
+            clients.added.close(allBut: security.addedListeners)
             for loop in loops { loop.use(logins) }
             whileLoopsRun {
                 controllerPeers?.use(logins)
                 watchdog?.peers.use(logins)
+            }
+            do { if isOpen { try openAddedListeners() } } catch {
+                nodeFailed("\(error)")
+                return false
             }
             return true
         case .failed(let error):
             nodeFailed(error.description)
             return false
         }
+    }
+
+    /// Opens and advertises the listeners that dynamic configs add.
+    private func openAddedListeners() throws {
+        guard let advertised = try clients.added.open(security.addedListeners, security.logins)
+        else { return }
+        onController { $0.advertise(advertised) }
     }
 
     /// Runs a disk job to completion, even while the pool is shutting down.
@@ -453,7 +469,8 @@ final class NodeShell: @unchecked Sendable {
         // A scrape falls back on these reports if a thread is busy.
         for source in metricsSources { requestReport(from: source) }
         do {
-            try nodeServes()
+            try clients.open()
+            try openAddedListeners()
         } catch {
             nodeFailed("\(error)")
         }

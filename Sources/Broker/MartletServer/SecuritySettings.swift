@@ -4,8 +4,10 @@ import KafkaConfig
 /// The validated TLS and SASL settings of a configuration, before any key store or trust store has
 /// been read.
 struct SecuritySettings {
-    /// The configuration that they were read from.
+    /// The configuration that they were read from, with only the listeners of the file.
     let source: BrokerConfig
+    /// The listeners that the dynamic configs add.
+    let addedListeners: [ListenerEndpoint]
     let tls: [TLSOptions]
     let logins: SaslOptions
 
@@ -21,20 +23,25 @@ struct SecuritySettings {
                 throw NodeError(error.description)
             }
         }
+        if let key = DynamicSecurityConfigs.listenerKeys.first(where: {
+            dynamic.values[$0]?.contains("${") == true
+        }) {
+            throw NodeError(
+                "\(key) contains a variable, but every client sees its value. Write it out"
+            )
+        }
         let config = try overridden(by: dynamic)
         try Self.checkListeners(of: file, remainIn: config)
         try Self.checkStoreSources(dynamic, config)
         try SecurityPlugIns.check(config)
-        // Ignore dynamic changes to the listeners when reading the TLS and SASL settings: a
-        // listener that only the dynamic configs add is not bound, so its keys do not matter.
-        let served = try overridden(by: dynamic.withoutListeners)
-        source = served
-        tls = try TLSOptions.all(served)
-        logins = try SaslOptions(served, isAlone: isAlone)
+        source = try overridden(by: dynamic.withoutListeners)
+        addedListeners = config.brokerListeners.filter { !file.listeners.contains($0) }
+        tls = try TLSOptions.all(config)
+        logins = try SaslOptions(config, isAlone: isAlone)
     }
 
-    /// Throws if the dynamic configs remove or change a listener of the configuration file, because
-    /// the node binds exactly the listeners in that file.
+    /// Throws if the dynamic configs remove or change a listener of the configuration file. The
+    /// node binds those before it reads its metadata, and other nodes and its add-ons rely on them.
     private static func checkListeners(
         of file: BrokerConfig, remainIn config: BrokerConfig
     ) throws(NodeError) {
@@ -48,8 +55,8 @@ struct SecuritySettings {
             config.staticConfigs[key].map { "\(key)=\($0)" }
         }
         throw NodeError(
-            "the dynamic configs remove or change the listener \(name), but Martlet binds only "
-                + "the listeners in its configuration file: set "
+            "the dynamic configs remove or change the listener \(name), but they can only add "
+                + "to the listeners of the configuration file: set "
                 + "\(keys.joined(separator: " and ")) there")
     }
 

@@ -105,7 +105,9 @@ public final class Server: Sendable {
             frameLimit: configuration.limits.frameBytes, logins: configuration.logins,
             settings: configuration.connections, certificates: security.certificates, log: log)
         var options = configuration.node
-        let clients = try ClientListeners(configuration.bindings, acceptor)
+        let clients = try ClientListeners(
+            configuration.bindings, acceptor,
+            added: AddedListeners(acceptor, security.certificates, log))
         for (index, port) in clients.ports.enumerated() where options.listeners[index].port == 0 {
             options.listeners[index].port = UInt16(port)
         }
@@ -133,7 +135,7 @@ public final class Server: Sendable {
         let shell = NodeShell(
             view: view, environment: environment, files: files, pool: pool, log: log,
             security: security, maintenance: tasks, memoryMax: configuration.connections.memoryMax,
-            nodeServes: { try clients.open() },
+            clients: clients,
             nodeFailed: {
                 clients.nodeFailed($0)
                 failed($0)
@@ -141,7 +143,7 @@ public final class Server: Sendable {
         shell.prepare(Array(group.makeIterator()), configuration.limits)
         acceptor.open(shell)
         if options.isBroker, options.quorum != nil {
-            try shell.watchLoops(from: acceptGroup.next(), clients)
+            try shell.watchLoops(from: acceptGroup.next())
         }
         // Start monitoring first, so that metrics are available as soon as the node serves.
         let monitoring = Monitoring(
@@ -188,6 +190,9 @@ public final class Server: Sendable {
 
     /// The port of the admin HTTP listener; `nil` if there is none.
     public var httpPort: Int? { monitoring.listener?.port }
+
+    /// Whether the node is the active controller or in contact with it.
+    package var hasController: Bool { shell.hasController() }
 
     /// The node's file, overridden by the dynamic TLS and SASL configs in effect; `nil` for a node
     /// that was configured in code.

@@ -134,14 +134,12 @@ extension ServerConfiguration {
         node.snapshotMs = config.number(.metadataLogMaxSnapshotIntervalMs)
         self.init(
             node: node,
-            bindings: config.brokerListeners.map {
-                Binding(name: $0.name, host: $0.host ?? "", port: $0.port)
-            },
+            bindings: config.brokerListeners.map { Binding($0) },
             networkThreads: config.networkThreads ?? ProcessInfo.processInfo.activeProcessorCount,
             ioThreads: Int(config.number(.numIOThreads)))
         if config.isController {
             controllerBindings = config.controllerListeners.map {
-                Binding(name: $0.name, host: $0.host ?? "", port: $0.port, serves: .controller)
+                Binding($0, serves: .controller)
             }
         }
         do { stores = try StoreSettings(config, workingDirectory: workingDirectory) } catch {
@@ -189,6 +187,12 @@ extension ServerConfiguration {
         intervals.recoveryPoints = interval(.logFlushOffsetCheckpointIntervalMs)
         intervals.logStartOffsets = interval(.logFlushStartOffsetCheckpointIntervalMs)
         intervals.retention = interval(.logRetentionCheckIntervalMs)
+        if config.staticConfigs[.producerIDExpirationCheckIntervalMs] != nil {
+            intervals.producers = interval(.producerIDExpirationCheckIntervalMs)
+        }
+        if config.staticConfigs[.logInitialTaskDelayMs] != nil {
+            intervals.initialDelay = interval(.logInitialTaskDelayMs)
+        }
         intervals.cleaning = interval(.logCleanerBackoffMs)
     }
 }

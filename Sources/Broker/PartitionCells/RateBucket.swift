@@ -43,11 +43,19 @@ package final class RateBucket: @unchecked Sendable {
         lock.locked { left = max(-Double(maxDebt), refilled(rate, now) - Double(bytes)) }
     }
 
-    private func refilled(_ rate: Int64, _ now: ClockReading) -> Double {
-        let rate = Double(rate)
+    /// Returns the available tokens, which are negative when overdrawn. It does not count as a use.
+    package func tokens(rate: Double, now: ClockReading) -> Double {
+        lock.locked { available(rate, now) }
+    }
+
+    private func available(_ rate: Double, _ now: ClockReading) -> Double {
         let passed = Double(max(0, now.monotonicNs - lastNs)) / 1e9
         let maximum = rate * seconds
-        let filled = min(maximum, (left ?? maximum) + passed * rate)
+        return min(maximum, (left ?? maximum) + passed * rate)
+    }
+
+    private func refilled(_ rate: Int64, _ now: ClockReading) -> Double {
+        let filled = available(Double(rate), now)
         left = filled
         lastNs = max(lastNs, now.monotonicNs)
         return filled

@@ -35,6 +35,8 @@ struct PeerConnectionCore {
     private let lane: PeerLane
     /// Whether the identity check has been sent on the current connection.
     private var hasSentIdentity = false
+    /// Whether a request has got a response on the current connection.
+    private var hasResponse = false
     private let slot: UInt64
     /// The connection's timeouts, limits and SASL credentials. The credentials are replaced when a
     /// dynamic config changes them.
@@ -230,6 +232,7 @@ struct PeerConnectionCore {
         attempt += 1
         state = .connecting
         hasSentIdentity = false
+        hasResponse = false
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         reader = PeerResponseReader(limit: settings.frameBytes)
         effects.append(.connect(id, endpoint))
@@ -328,6 +331,11 @@ struct PeerConnectionCore {
             taken += 1
             let request = entry.request
             guard let version = dialogue.version(of: request.apiKey, in: request.versions) else {
+                if endpoint.isController,
+                    dialogue.version(of: request.apiKey, in: 0...Int16.max) == nil
+                {
+                    report("it does not serve \(request.apiKey.name) requests on this port", now)
+                }
                 fail(request, .unsupportedVersion)
                 continue
             }
@@ -360,6 +368,7 @@ struct PeerConnectionCore {
         _ body: [UInt8], for sent: OutgoingConnection<PeerRequest>.InFlight, _ now: ClockReading
     ) {
         if let request = sent.purpose {
+            if !exchange(&hasResponse, with: true) { report(nil, now) }
             effects.append(.outcome(request.id, .answered(version: sent.version, body: body)))
             return
         }
@@ -376,6 +385,15 @@ struct PeerConnectionCore {
 
     // MARK: Failing
 
+    /// Probes expect failures, and a link reports its own.
+    private func report(_ failure: String?, _ now: ClockReading) {
+        guard lane != .probe, endpoint.link == nil else { return }
+        settings.contacted(
+            PeerContact(
+                node: node, endpoint: endpoint, lane: lane, failure: failure, nowMs: now.monotonicMs
+            ))
+    }
+
     private mutating func fail(_ request: PeerRequest, _ failure: PeerFailure) {
         effects.append(.outcome(request.id, .failed(failure)))
     }
@@ -391,6 +409,7 @@ struct PeerConnectionCore {
         _ reason: String, wasRefused: Bool = false, _ now: ClockReading
     ) {
         sometimes(.peerLost)
+        report(reason, now)
         let wasReady = if case .ready = state { true } else { false }
         failures += 1
         let backoff = Backoff(first: settings.backoffMs, longest: settings.backoffMaxMs)

@@ -50,5 +50,7 @@ public struct PeerSettings: Sendable {
     public var clusterID: String?
     /// Receives the id and endpoint of a node whenever that endpoint leads to another process.
     public var misrouted: @Sendable (Int32, PeerEndpoint) -> Void = { _, _ in }
+    /// Receives each failure of a connection to a node of this cluster, and its first response.
+    public var contacted: @Sendable (PeerContact) -> Void = { _ in }
     public init() {}
 }

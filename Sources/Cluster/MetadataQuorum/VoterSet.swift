@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Identifies a replica of the metadata log by its node and its directory (KIP-853).
@@ -75,6 +76,16 @@ public struct VoterSet: Equatable, Sendable {
 
     public var count: Int { voters.count }
     public var ids: [BrokerID] { voters.map(\.key.id) }
+    /// Each voter as `id@host:port`, followed by its directory id if it has one.
+    public var names: [String] {
+        voters.map { voter in
+            let address = voter.listeners.first.map {
+                "@\(HostPort(host: $0.endpoint.host, port: Int($0.endpoint.port)))"
+            }
+            let directory = voter.key.directoryID == .zero ? "" : ":\(voter.key.directoryID)"
+            return "\(voter.key.id)\(address ?? "")\(directory)"
+        }
+    }
     /// The number of voters that form a majority.
     var majority: Int { voters.count / 2 + 1 }
 

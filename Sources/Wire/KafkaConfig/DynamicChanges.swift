@@ -22,11 +22,12 @@ extension BrokerConfigs {
     /// The dynamic broker configs of Apache Kafka that Martlet applies immediately.
     static let appliedImmediately: Set<String> = [
         "compression.gzip.level", "compression.lz4.level", "compression.type",
-        "compression.zstd.level", "cordoned.log.dirs",
+        "compression.zstd.level", "config.providers", "cordoned.log.dirs",
         "errors.deadletterqueue.auto.create.topics.enable",
         "errors.deadletterqueue.topic.name.prefix", "follower.fetch.last.tiered.offset.enable",
         "follower.replication.throttled.rate", "group.consumer.assignment.interval.ms",
         "group.share.assignment.interval.ms", "leader.replication.throttled.rate",
+        "listener.security.protocol.map", "listeners",
         "log.cleaner.backoff.ms", "log.cleaner.dedupe.buffer.size",
         "log.cleaner.delete.retention.ms", "log.cleaner.io.buffer.load.factor",
         "log.cleaner.io.buffer.size", "log.cleaner.io.max.bytes.per.second",
@@ -45,7 +46,8 @@ extension BrokerConfigs {
         "martlet.links.deleted.topics", "martlet.remote.recovery.point.interval.ms",
         "martlet.remote.owner", "martlet.remote.upload.interval.ms", "max.connection.creation.rate",
         "max.connections", "max.connections.per.ip", "max.connections.per.ip.overrides",
-        "message.max.bytes", "min.insync.replicas", "num.io.threads", "producer.id.expiration.ms",
+        "message.max.bytes", "min.insync.replicas", "num.io.threads", "num.replica.fetchers",
+        "producer.id.expiration.ms",
         "remote.fetch.max.wait.ms", "remote.list.offsets.request.timeout.ms",
         "remote.log.manager.copier.thread.pool.size",
         "remote.log.manager.copy.max.bytes.per.second",
@@ -63,7 +65,7 @@ extension BrokerConfigs {
     public static func checkChange(
         from old: some ConfigValues, to new: some ConfigValues
     ) throws(ConfigError) {
-        for key: ConfigKey<Int64> in [.numIOThreads, .logCleanerThreads] {
+        for key: ConfigKey<Int64> in [.numIOThreads, .logCleanerThreads, .numReplicaFetchers] {
             try checkThreads(key.name, from: old.number(key), to: new.number(key))
         }
         for key: ConfigKey<Int64> in [.maxConnections, .maxConnectionCreationRate] {

@@ -19,6 +19,14 @@ extension BrokerConfigs {
         return key.hasPrefix("ssl.") || key.hasPrefix("sasl.")
             || ["principal.builder.class", "connections.max.reauth.ms"].contains(key)
     }
+
+    /// Returns the names in `listeners` that `key` is a TLS or SASL key of.
+    public static func listeners(among listeners: [String], securedBy key: String) -> [String] {
+        guard isDynamicSecurityKey(key) else { return [] }
+        return listeners.compactMap(ListenerEndpoint.name).filter {
+            key.hasPrefix("listener.name.\($0.lowercased()).")
+        }
+    }
 }
 
 /// The dynamic configs of one node that affect its listeners, TLS and SASL.
@@ -26,7 +34,7 @@ public struct DynamicSecurityConfigs: Sendable, Equatable {
     /// The stored values, with config provider variables unresolved.
     public private(set) var values = ConfigSet()
 
-    /// The keys that define listeners. A node binds only the listeners in its static configuration.
+    /// The keys that define listeners.
     public static let listenerKeys = ["listeners", "listener.security.protocol.map"]
 
     /// Creates an empty set of dynamic configs.

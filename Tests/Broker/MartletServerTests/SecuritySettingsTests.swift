@@ -155,6 +155,13 @@ import Testing
         #expect(failure(own: ["listeners": "P://:1,C://:2,S://:3"]).contains("the listener T"))
         let map = "P:SSL,C:PLAINTEXT,S:SASL_SSL,T:SSL"
         #expect(failure(own: ["listener.security.protocol.map": map]).contains("the listener P"))
-        #expect(failure(own: ["listeners": Self.listeners + ",U://:5"]) == "accepted")
+        #expect(failure(own: ["listeners": Self.listeners + ",U://${a:b}:5"]).contains("variable"))
+    }
+
+    @Test func readsSettingsOfAnAddedListener() throws {
+        let settings = try settings(own: ["listeners": Self.listeners + ",U://:5"])
+        #expect(settings.addedListeners.map(\.name) == ["U"])
+        #expect(settings.tls.map(\.listener) == ["S", "T", "U"])
+        #expect(settings.source.listeners.count == 4, "add-ons use only the file's listeners")
     }
 }

@@ -76,6 +76,9 @@ import Testing
         ("max.connections.per.ip", "10 ", "10"),
         ("max.connections.per.ip.overrides", "a:1 ", "a:1"), ("message.max.bytes", "10 ", "10"),
         ("min.insync.replicas", "2 ", "2"), ("num.io.threads", "16 ", "16"),
+        ("num.replica.fetchers", "2 ", "2"), ("config.providers", "env ", "env"),
+        ("listeners", "A://:1, B://:2", "A://:1,B://:2"),
+        ("listener.security.protocol.map", "A:SSL ", "A:SSL"),
         ("producer.id.expiration.ms", "10 ", "10"),
         ("replica.alter.log.dirs.io.max.bytes.per.second", "10 ", "10"),
         ("transaction.partition.verification.enable", " False", "false"),
@@ -141,11 +144,28 @@ import Testing
 
     @Test func rejectionNamesTheRemedy() throws {
         var cluster = try TestCluster()
-        let result = try set(&cluster, .broker(1), ["listeners": "PLAINTEXT://:1"])
+        let result = try set(&cluster, .broker(1), ["num.network.threads": "4"])
         expectError(
             result.errorCode, result.errorMessage, is: .invalidRequest,
             "These configs are read only at startup. Set them in the node's configuration file "
-                + "and restart it: [listeners]")
+                + "and restart it: [num.network.threads]")
+    }
+
+    @Test func acceptsSecurityKeysOnlyOfANewListener() throws {
+        var cluster = try TestCluster()
+        let existing = try #require(cluster.image.brokers[1]?.endpoints.first?.listener)
+        func error(securing name: String) throws -> Int16 {
+            try set(
+                &cluster, .broker(1),
+                [
+                    "listeners": "\(existing)://:1,NEW://:2",
+                    "listener.name.\(name.lowercased()).sasl.enabled.mechanisms": "PLAIN",
+                ]
+            ).errorCode
+        }
+        #expect(try error(securing: existing) == KafkaError.invalidRequest.rawValue)
+        #expect(try error(securing: "absent") == KafkaError.invalidRequest.rawValue)
+        #expect(try error(securing: "NEW") == 0)
     }
 
     @Test func storesIrrelevantDynamicConfig() throws {
@@ -159,14 +179,14 @@ import Testing
     /// Earlier releases accepted such values but ignored them.
     @Test func storedUnsupportedConfigIsNotDescribedAsEffective() throws {
         var cluster = try TestCluster()
-        cluster.controller.settings.staticConfigs = ["num.replica.fetchers": "3"]
+        cluster.controller.settings.staticConfigs = ["num.network.threads": "3"]
         try cluster.append([
-            .configRecord(ConfigRecord(.broker(1), "num.replica.fetchers", "9")),
+            .configRecord(ConfigRecord(.broker(1), "num.network.threads", "9")),
             .configRecord(ConfigRecord(.broker(1), "listeners", "PLAINTEXT://:1")),
         ])
-        let entry = try describe(cluster, .broker(1), "num.replica.fetchers")
+        let entry = try describe(cluster, .broker(1), "num.network.threads")
         #expect(entry.value == "3" && entry.configSource == ConfigSource.staticBroker.rawValue)
-        #expect(cluster.controller.brokerConfigs.number(.numReplicaFetchers) == 3)
+        #expect(cluster.controller.brokerConfigs.number(.numNetworkThreads) == 3)
         let other = try set(&cluster, .broker(1), ["log.cleaner.threads": "2"])
         expectError(other.errorCode, other.errorMessage, is: .none)
         let request = IncrementalAlterConfigsRequest(resources: [

@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["num.io.threads", "log.cleaner.threads"])
+    @Test(arguments: ["num.io.threads", "log.cleaner.threads", "num.replica.fetchers"])
     func threadsChangeByAFactorOfTwoAtMost(name: String) {
         for (old, new, isAllowed) in [
             (8, 16, true), (8, 17, false), (8, 4, true), (8, 3, false), (9, 4, true), (1, 1, true),

@@ -47,7 +47,23 @@ extension NodeMetrics {
                 "FailedFetchRequestsPerSec",
                 "Failed fetch requests, counted once for each partition.",
                 \.failedFetchRequests),
+            whole(
+                "InvalidMessageCrcRecordsPerSec",
+                "Produced batches that were rejected for a wrong checksum or other corruption.",
+                total[RequestKind(apiKey: APIKey.produce.rawValue)]?.errors[
+                    KafkaError.corruptMessage.rawValue] ?? 0),
+            mutationTokens(),
         ]
+    }
+
+    private func mutationTokens() -> MetricFamily {
+        let quotas = view.clientQuotas?.mutationTokens(view.image.quotas, now: now) ?? []
+        var labels = LabelTable()
+        for quota in quotas { labels.add([("user", quota.user), ("client_id", quota.clientID)]) }
+        return MetricFamily(
+            MetricName("kafka_server_controllermutation_tokens"), .gauge,
+            "Partitions that a client may still create or delete before it is throttled.", labels,
+            quotas.map(\.tokens))
     }
 
     // MARK: Requests

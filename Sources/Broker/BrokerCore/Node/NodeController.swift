@@ -201,6 +201,12 @@ public final class NodeController {
         ).run { currentView }
     }
 
+    /// Advertises the listeners that dynamic configs have added.
+    package func advertise(_ listeners: [NodeOptions.Listener]) {
+        lifecycle.advertise(listeners)
+        runUntilIdle()
+    }
+
     /// Stops all work after a fatal error, and passes the reason to the shell.
     package func failNode(_ reason: String) { failures.failNode(reason) }
 

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaConfig
 import KafkaText
 import KafkaWire
 import LogStorage
@@ -47,18 +48,19 @@ final class ClientQuotas: @unchecked Sendable {
     private let lock: any PartitionLock
     private var buckets: [Share: RateBucket] = [:]
     /// For how many seconds unused quota accumulates, matching Kafka's quota windows.
-    private let seconds: Int64
+    private let trafficSeconds: Int64
+    private let mutationSeconds: Int64
     private let windowMs: Int64
     /// Once there are this many token buckets, those unused for all quota windows are evicted.
     private static let many = 4096
 
-    /// - Parameters:
-    ///   - windows: the number of complete quota windows considered.
-    ///   - windowSeconds: the length of each window.
-    init(
-        windows: Int64, windowSeconds: Int64, makeLock: @escaping @Sendable () -> any PartitionLock
-    ) {
-        seconds = windows * windowSeconds
+    init(_ configs: some ConfigValues, makeLock: @escaping @Sendable () -> any PartitionLock) {
+        let windowSeconds = configs.number(.quotaWindowSizeSeconds)
+        // Kafka's rates count the complete windows, and its bucket of mutations all (KIP-599).
+        trafficSeconds = max(1, configs.number(.quotaWindowNum) - 1) * windowSeconds
+        mutationSeconds =
+            configs.number(.controllerQuotaWindowNum)
+            * configs.number(.controllerQuotaWindowSizeSeconds)
         windowMs = windowSeconds * 1000
         self.makeLock = makeLock
         lock = makeLock()
@@ -77,8 +79,28 @@ final class ClientQuotas: @unchecked Sendable {
             clientID: found.isByClientID ? UTF8Key(clientID) : nil)
         let rate = Int64(max(1, min(found.value * Double(kind.scale), 1e15)))
         return ClientLimit(
-            rate: rate, bucket: bucket(of: share, now), burst: Int(rate.saturatingProduct(seconds)),
+            rate: rate, bucket: bucket(of: share, now),
+            burst: Int(rate.saturatingProduct(seconds(of: kind))),
             longestPauseMs: kind == .requests ? windowMs : .max)
+    }
+
+    /// Returns the partitions that each user and client ID may still create or delete.
+    func mutationTokens(_ quotas: ClientQuotasImage, now: ClockReading) -> [(
+        user: String, clientID: String, tokens: Double
+    )] {
+        let kind = ClientQuotaKind.mutations
+        return lock.locked { buckets.filter { $0.key.kind == kind } }.compactMap { share, bucket in
+            let (user, clientID) = (share.user?.string ?? "", share.clientID?.string ?? "")
+            guard let found = quotas.limit(kind.rawValue, user: user, clientID: clientID) else {
+                return nil
+            }
+            let scale = Double(kind.scale)
+            return (user, clientID, bucket.tokens(rate: found.value * scale, now: now) / scale)
+        }.sorted { ($0.user, $0.clientID) < ($1.user, $1.clientID) }
+    }
+
+    private func seconds(of kind: ClientQuotaKind) -> Int64 {
+        kind == .mutations ? mutationSeconds : trafficSeconds
     }
 
     private func bucket(of share: Share, _ now: ClockReading) -> RateBucket {
@@ -86,10 +108,11 @@ final class ClientQuotas: @unchecked Sendable {
         defer { lock.leave() }
         if let bucket = buckets[share] { return bucket }
         if buckets.count >= Self.many {
-            let end = now.monotonicNs - seconds * 1_000_000_000
-            buckets = buckets.filter { $0.value.lastUse > end }
+            buckets = buckets.filter {
+                (now.monotonicNs - $0.value.lastUse) / 1_000_000_000 < seconds(of: $0.key.kind)
+            }
         }
-        let bucket = RateBucket(lock: makeLock(), seconds: Double(seconds))
+        let bucket = RateBucket(lock: makeLock(), seconds: Double(seconds(of: share.kind)))
         buckets[share] = bucket
         return bucket
     }

@@ -121,6 +121,11 @@ public enum ConfigEvent: Sendable {
     case notApplied([String])
     /// These static configs are valid, and cannot change records, offsets or access.
     case irrelevant([String])
+    /// A dynamic `min.insync.replicas` overrides the one in this node's file.
+    case minISROverridden(configured: Int64, inEffect: Int64)
+    /// A dynamic config has added a listener.
+    case listenerAdded(String, address: String)
+    case listenerRemoved(String)
 
     var message: EventMessage {
         switch self {
@@ -130,6 +135,23 @@ public enum ConfigEvent: Sendable {
                 "these config keys have no effect in Martlet and can be removed: "
                     + names.joined(separator: ", "),
                 [("configs", names.joined(separator: ", "))])
+        case .minISROverridden(let configured, let inEffect):
+            EventMessage(
+                "min-isr-overridden", .config, .warn,
+                "min.insync.replicas=\(configured) in this node's configuration has no effect, "
+                    + "because the cluster stores the dynamic value \(inEffect). To change that, "
+                    + "run martlet configs --alter --entity-type brokers --entity-default "
+                    + "--add-config min.insync.replicas=\(configured)",
+                [("configured", "\(configured)"), ("value", "\(inEffect)")])
+        case .listenerAdded(let name, let address):
+            EventMessage(
+                "listener-added", .config, .info, "opened the listener \(name) on \(address)",
+                [("listener", name), ("address", address)])
+        case .listenerRemoved(let name):
+            EventMessage(
+                "listener-removed", .config, .info,
+                "closed the listener \(name) and its connections",
+                [("listener", name)])
         case .notApplied(let names):
             EventMessage(
                 "configs-not-in-force", .config, .warn,

@@ -9,6 +9,10 @@ public enum NetworkEvent: Sendable {
     case cutOff(ms: Int64)
     /// The address of `node` led to another node or cluster.
     case misrouted(node: Int32, address: String)
+    /// Connections to another node have failed for `seconds`. A negative `node` is unknown.
+    case peerUnreachable(node: Int32, address: String, reason: String, seconds: Int64)
+    /// A node that was reported as unreachable has responded.
+    case peerReachable(address: String)
     /// Connections wait for memory behind a slow one.
     case slowSenders(waiting: Int)
 
@@ -47,6 +51,17 @@ public enum NetworkEvent: Sendable {
                 [("node", "\(node)"), ("address", address)])
             message.linesPerMinute = 6
             return message
+        case .peerUnreachable(let node, let address, let reason, let seconds):
+            let peer = node < 0 ? "the node" : "node \(node)"
+            return EventMessage(
+                "peer-unreachable", .connections, .warn,
+                "connections to \(peer) at \(address) have failed for \(seconds) s: \(reason). "
+                    + "If it is running, check the address, and both nodes' TLS and SASL settings",
+                [("address", address), ("reason", reason)])
+        case .peerReachable(let address):
+            return EventMessage(
+                "peer-reachable", .connections, .info, "the node at \(address) responds again",
+                [("address", address)])
         case .slowSenders(let waiting):
             return EventMessage(
                 "slow-senders", .connections, .warn,

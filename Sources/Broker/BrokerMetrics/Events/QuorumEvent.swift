@@ -5,6 +5,8 @@ public enum QuorumEvent: Sendable {
     case electionStarted(LeaderEpoch)
     case leads(LeaderEpoch, from: Offset)
     case lostLeadership(LeaderEpoch)
+    /// The voters, each as `id@host:port` and with its directory id if it has one.
+    case votersChanged(from: [String], to: [String])
     case majorityLost(silentMs: Int64)
     case logTruncated(at: Offset)
     case snapshotFetched(String)
@@ -32,6 +34,12 @@ public enum QuorumEvent: Sendable {
                 "quorum-led-no-longer", .info,
                 "this node is no longer the leader of epoch \(epoch)",
                 [("epoch", "\(epoch)")])
+        case .votersChanged(let old, let new):
+            Self.message(
+                "voters-changed", .info,
+                "the voters are now [\(new.joined(separator: ", "))], and were "
+                    + "[\(old.joined(separator: ", "))]",
+                [("voters", new.joined(separator: ", "))])
         case .majorityLost(let silentMs):
             Self.message(
                 "majority-lost", .warn,

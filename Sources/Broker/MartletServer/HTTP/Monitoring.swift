@@ -41,9 +41,9 @@ struct Monitoring: Sendable {
         let listeners = (configuration.bindings + configuration.controllerBindings).map(\.name)
         let metrics: @Sendable (NamingScheme) -> [MetricFamily] = { scheme in
             let directories = shell.view.directories.statuses().map(\.path)
-            return shell.metrics(scheme, listeners: listeners)
+            return shell.metrics(scheme, listeners: listeners + clients.added.names)
                 + shell.memory.metrics() + denials.metrics() + ProcessMetrics.families() + [
-                    shell.misrouted.metric(),
+                    shell.peerFaults.metric(),
                     expiry.metrics(),
                     ProcessMetrics.devices(
                         of: directories,

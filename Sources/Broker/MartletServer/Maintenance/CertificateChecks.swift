@@ -17,18 +17,20 @@ final class CertificateChecks: Sendable {
     /// How long the stores are polled after a connection, in ms.
     static let pollingMs: Int64 = 60_000
 
-    /// Returns `nil` if no listener uses TLS.
-    init?(_ certificates: NodeCertificates, _ log: EventLog) {
-        guard !certificates.isEmpty else { return nil }
+    init(_ certificates: NodeCertificates, _ log: EventLog) {
         self.certificates = certificates
         self.log = log
         expiry = CertificateExpiry(certificates, log)
         expiry.check(now: Clock().wallMs)
     }
 
+    /// Whether a listener uses TLS.
+    var hasStores: Bool { !certificates.isEmpty }
+
     /// Prepares the stores for a new connection. Returns `true` if they were not being polled: it
     /// has then read them on the caller's thread, and the caller must start the polling.
     func connectionAccepted() -> Bool {
+        guard hasStores else { return false }
         let now = clock.monotonicMs
         let wasQuiet = lastAccepted.withLock { exchange(&$0, with: now) == nil }
         if wasQuiet { check() }

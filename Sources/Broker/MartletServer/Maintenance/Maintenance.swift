@@ -35,10 +35,12 @@ final class Maintenance: Sendable {
         self.environment = environment
         self.intervals = intervals
         cleaners = CleanerThreads(
-            shell: shell, environment: environment, firstRound: intervals.cleaning)
+            shell: shell, environment: environment,
+            firstRound: max(intervals.cleaning, intervals.initialDelay))
         mover = ReplicaMover(environment: environment)
         let scrubbing = ScrubJob(shell: shell, environment: environment).job(period: intervals.idle)
-        shell.maintenance.start(processJobs() + logJobs() + [scrubbing], pool: pool)
+        shell.maintenance.start(
+            processJobs() + producerJobs() + logJobs() + [scrubbing], pool: pool)
         shell.maintenance.request([.afterView, .moves, .descriptors])
     }
 
@@ -57,7 +59,7 @@ final class Maintenance: Sendable {
     private func processJobs() -> [Job] {
         let shell = shell
         let second = TimeAmount.seconds(1)
-        var jobs: [Job] = [
+        return [
             Job(task: .views, delay: second, period: nil) {
                 for loop in shell.loops { loop.wakeForView() }
                 return .done
@@ -74,12 +76,11 @@ final class Maintenance: Sendable {
                 return .blocking { shell.sampleGroupLag() }
             },
             Job(task: .heap, delay: Self.quietTime * 2, period: nil) { [self] in trimHeap() },
+            onRequest(.certificates, intervals.certificates) {
+                shell.certificateChecks.hasStores
+                    ? .blocking { shell.certificateChecks.poll() } : .done
+            },
         ]
-        if let checks = shell.certificateChecks {
-            jobs.append(
-                onRequest(.certificates, intervals.certificates) { .blocking { checks.poll() } })
-        }
-        return jobs
     }
 
     private func trimHeap() -> MaintenanceThread.Step {
@@ -124,9 +125,25 @@ final class Maintenance: Sendable {
         ]
     }
 
+    private func producerJobs() -> [Job] {
+        guard let period = intervals.producers else { return [] }
+        return [
+            Job(task: .producers, delay: period, period: period) { [self] in
+                .blocking { [self] in
+                    current.expireProducers(now: clock.now)
+                    return false
+                }
+            }
+        ]
+    }
+
     private func retentionJob(period: TimeAmount) -> Job {
-        Job(task: .retention, delay: min(period, .seconds(1)), period: period) { [self] in
-            .blocking { [self] in
+        let startNs = clock.monotonicNs
+        return Job(task: .retention, delay: min(period, .seconds(1)), period: period) { [self] in
+            guard clock.monotonicNs - startNs >= intervals.initialDelay.nanoseconds else {
+                return .done
+            }
+            return .blocking { [self] in
                 let outcome = current.applyRetention(now: clock.now)
                 shell.carryOut(outcome)
                 return outcome.isRetentionUnfinished

@@ -14,6 +14,10 @@ public struct MaintenanceIntervals: Sendable {
     public var logStartOffsets = TimeAmount.seconds(60)
     /// `log.retention.check.interval.ms`
     public var retention = TimeAmount.minutes(5)
+    /// `producer.id.expiration.check.interval.ms`, if it is set.
+    var producers: TimeAmount?
+    /// `log.initial.task.delay.ms`, if it is set.
+    var initialDelay = TimeAmount.zero
     /// The delay before the cleaner first checks for work (`log.cleaner.backoff.ms`, which may
     /// change later).
     public var cleaning = TimeAmount.seconds(15)

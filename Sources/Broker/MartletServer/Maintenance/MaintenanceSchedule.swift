@@ -32,6 +32,8 @@ struct MaintenanceTasks: OptionSet, Hashable, Sendable {
     static let retention = Self(rawValue: 1 << 12)
     /// Verifies the next part of the logs.
     static let scrubbing = Self(rawValue: 1 << 13)
+    /// Expires idle producers more often than retention does.
+    static let producers = Self(rawValue: 1 << 14)
     /// Measures the free disk space.
     static let diskSpace = Self(rawValue: 1 << 17)
 

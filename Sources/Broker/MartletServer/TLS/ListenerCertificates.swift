@@ -42,9 +42,12 @@ final class ListenerCertificates: Sendable {
     /// Reads the listener's key store and trust store.
     ///
     /// - Throws: `NodeError` that names the config key and the file.
-    init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
-        self.isServed = isServed
-        let loaded = try LoadedStores(options, isServed: isServed)
+    convenience init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
+        self.init(try LoadedStores(options, isServed: isServed))
+    }
+
+    init(_ loaded: LoadedStores) {
+        isServed = loaded.server != nil
         stores = Mutex(loaded)
         configured = Mutex(loaded)
     }

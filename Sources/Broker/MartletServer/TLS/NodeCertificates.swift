@@ -1,11 +1,13 @@
 import BrokerCore
 import ClusterPeers
 import NIOSSL
+import Synchronization
 
 /// The keys and certificates of all TLS listeners, including those of other nodes that this node
 /// connects to.
-struct NodeCertificates: Sendable {
-    private let listeners: [String: ListenerCertificates]
+final class NodeCertificates: Sendable {
+    private let byListener: Mutex<[String: ListenerCertificates]>
+    private var listeners: [String: ListenerCertificates] { byListener.withLock { $0 } }
     /// The listeners that this node connects to on other nodes.
     private let brokerListener: String
     private let controllerListener: String
@@ -20,7 +22,7 @@ struct NodeCertificates: Sendable {
             listeners[options.listener] = try ListenerCertificates(
                 options, isServed: served.contains(options.listener))
         }
-        self.listeners = listeners
+        byListener = Mutex(listeners)
         brokerListener = configuration.interBrokerListener
         controllerListener = configuration.node.controllerListener.name
     }
@@ -41,24 +43,33 @@ struct NodeCertificates: Sendable {
             .clientHandler(for: endpoint.host)
     }
 
-    /// Reads the stores of the listeners whose options differ from the current ones.
+    /// Reads the stores of new listeners, and of those whose options differ from the current ones.
     ///
     /// - Throws: `NodeError` for the first store that cannot be used.
     func load(_ all: [TLSOptions]) throws(NodeError) -> [LoadedStores] {
         var loaded: [LoadedStores] = []
         for options in all {
-            guard let listener = listeners[options.listener],
-                !(listener.current.options == options)
-            else { continue }
-            loaded.append(try LoadedStores(options, isServed: listener.isServed))
+            let listener = listeners[options.listener]
+            if let listener, listener.current.options == options { continue }
+            loaded.append(try LoadedStores(options, isServed: listener?.isServed ?? true))
         }
         return loaded
     }
 
     /// Switches new connections to stores that `load` has returned.
     func install(_ loaded: [LoadedStores]) {
-        for stores in loaded { listeners[stores.options.listener]?.install(stores) }
+        for stores in loaded {
+            let name = stores.options.listener
+            if let listener = listeners[name] {
+                listener.install(stores)
+            } else {
+                byListener.withLock { $0[name] = ListenerCertificates(stores) }
+            }
+        }
     }
+
+    /// Forgets the stores of a listener that has been closed.
+    func remove(_ listener: String) { byListener.withLock { $0[listener] = nil } }
 
     /// Validates a dynamic config change that would replace the listeners' TLS options with `all`.
     ///
@@ -67,7 +78,11 @@ struct NodeCertificates: Sendable {
     /// - Throws: `NodeError` with the reason for rejecting the request.
     func validateRotation(to all: [TLSOptions], rereads: Bool) throws(NodeError) {
         for options in all {
-            try listeners[options.listener]?.validateRotation(
+            guard let listener = listeners[options.listener] else {
+                _ = try LoadedStores(options, isServed: true)
+                continue
+            }
+            try listener.validateRotation(
                 to: options, rereads: rereads, connectsNodes: options.listener == brokerListener)
         }
     }

@@ -137,8 +137,25 @@ extension Controller {
         try refuse(
             "These configs are read only at startup. Set them in the node's configuration file "
                 + "and restart it",
-            changed.filter { BrokerConfigs.changeEffect($0) == .afterRestart })
+            changed.filter {
+                BrokerConfigs.changeEffect($0) == .afterRestart
+                    && !securesNewListener($0, among: configs, of: resource)
+            })
         try checkChange(ConfigSet(configs), of: resource)
+    }
+
+    /// Returns whether `key` is a TLS or SASL key of a listener that `configs` add to a broker.
+    private func securesNewListener(
+        _ key: String, among configs: [String: String], of resource: ConfigResource
+    ) -> Bool {
+        guard let listeners = configs[ConfigKey.listeners.name],
+            let broker = Int32(resource.name).flatMap({ image.brokers[$0] })
+        else { return false }
+        let existing =
+            broker.endpoints.map(\.listener)
+            + brokerConfigs.list(.controllerListenerNames).map { $0.uppercased() }
+        return BrokerConfigs.listeners(among: listeners.commaSeparated, securedBy: key)
+            .contains { !existing.contains($0) }
     }
 
     /// Checks that this broker can apply the new values. Another broker's configuration file is not

@@ -61,7 +61,10 @@ public struct EffectiveBrokerConfigs: ConfigValues, Sendable {
     func value(_ name: String, in layer: Layer) -> ConfigValue? {
         guard let value = layer.configs.value(named: name) else { return nil }
         if layer.source == .staticBroker { return value }
-        guard BrokerConfigs.isDynamicSecurityKey(name) else {
+        guard
+            BrokerConfigs.isDynamicSecurityKey(name)
+                || DynamicSecurityConfigs.listenerKeys.contains(name)
+        else {
             return BrokerConfigs.changeEffect(name) == .atOnce ? value : nil
         }
         let ignored = file.listIfSet(.martletDynamicConfigsIgnored) ?? []

@@ -93,7 +93,10 @@ final class SourceClient {
                 "Cluster \(cluster.id) responds instead of \(expected). Correct "
                     + "bootstrap.servers, or fail the link over.")
         } else if cluster.id == context.host.controller.settings.clusterID {
-            failure = LinkFinding(.conflict, "", "bootstrap.servers leads to this cluster itself.")
+            failure = LinkFinding(
+                .conflict, "",
+                "bootstrap.servers leads to this cluster itself, or to one with the same "
+                    + "cluster ID. Two linked clusters need different IDs.")
         } else {
             known = cluster.addresses
             return .success(cluster)

@@ -34,6 +34,7 @@ final class ConfigWorkload {
         (false, "message.max.bytes", ["500000", "1048588"]),
         (false, "log.retention.ms", ["86400000", "604800000"]),
         (false, "log.cleaner.io.max.bytes.per.second", ["100000", "10000000"]),
+        (false, "num.replica.fetchers", ["1", "2"]),
     ]
 
     init(_ world: SimulatedWorld) {

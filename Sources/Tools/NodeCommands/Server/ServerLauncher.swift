@@ -80,6 +80,7 @@ extension ServerLauncher {
         let addresses = server.listeners.map { "\(HostPort(host: $0.host, port: Int($0.port)))" }
         return addresses.isEmpty
             ? "a controller of the metadata quorum"
+                + (server.hasController ? "" : ", waiting for the other voters")
             : "connect clients to \(addresses.joined(separator: ", "))"
     }
 }

@@ -110,13 +110,14 @@ extension BrokerConfigs {
             "alter.config.policy.class.name", .class, nil, .any, .low, .readOnly,
             "Policy class that validates config changes (controller only).",
             instead: "Restrict config changes with ACLs"),
-        irrelevant(
+        implemented(
             "log.dir.failure.timeout.ms", .long, "30000", .atLeast(1), .low, .readOnly,
             "Milliseconds that a broker tries to report a failed log directory to the controller "
-                + "before it shuts down."),
-        irrelevant(
+                + "before it shuts down. If the key is not set, the broker keeps trying."),
+        implemented(
             "log.initial.task.delay.ms", .long, "30000", .atLeast(0), .low, .readOnly,
-            "Milliseconds after startup before background log tasks first run."
+            "Milliseconds after startup before retention and compaction first run. If the key is "
+                + "not set, only their intervals apply."
         ).hidden,
         implemented(
             "message.max.bytes", .int, "1048588", .atLeast(0), .high, .clusterWide,

@@ -11,7 +11,7 @@ extension BrokerConfigs {
         implemented(
             "initial.broker.registration.timeout.ms", .int, "60000", .any, .medium, .readOnly,
             "Milliseconds that a starting broker tries to register with the controller before it "
-                + "exits."),
+                + "exits. If the key is not set, the time starts once a controller is known."),
         implemented(
             "broker.heartbeat.interval.ms", .int, "2000", .any, .medium, .readOnly,
             "Milliseconds between heartbeats of a broker."),

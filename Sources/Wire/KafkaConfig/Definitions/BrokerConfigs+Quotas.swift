@@ -10,7 +10,7 @@ extension BrokerConfigs {
         irrelevant(
             "alter.log.dirs.replication.quota.window.num", .int, "11", .atLeast(1), .low, .readOnly,
             "Number of samples retained for the quota on moves between log directories."),
-        irrelevant(
+        implemented(
             "controller.quota.window.num", .int, "11", .atLeast(1), .low, .readOnly,
             "Number of samples retained for controller mutation quotas."),
         implemented(
@@ -23,7 +23,7 @@ extension BrokerConfigs {
             "alter.log.dirs.replication.quota.window.size.seconds", .int, "1", .atLeast(1), .low,
             .readOnly,
             "Length in seconds of each sample for the quota on moves between log directories."),
-        irrelevant(
+        implemented(
             "controller.quota.window.size.seconds", .int, "1", .atLeast(1), .low, .readOnly,
             "Length in seconds of each sample for controller mutation quotas."),
         unsupported(

@@ -24,10 +24,10 @@ extension BrokerConfigs {
         implemented(
             "producer.id.expiration.ms", .int, "86400000", .atLeast(1), .low, .clusterWide,
             "Milliseconds of inactivity after which a producer ID expires."),
-        irrelevant(
+        implemented(
             "producer.id.expiration.check.interval.ms", .int, "600000", .atLeast(1), .low,
             .readOnly,
-            "Milliseconds between checks for expired producer IDs."
+            "Milliseconds between checks for expired producer IDs. Each retention check is one too."
         ).hidden,
         implemented(
             "transactional.id.expiration.ms", .int, "604800000", .atLeast(1), .high, .readOnly,

@@ -6,8 +6,8 @@ import Testing
 
 /// Tests the quota on partition creations and deletions (KIP-599).
 @Suite struct MutationQuotaTests {
-    private let node: TestNode
-    private let client: TestClient
+    private var node: TestNode
+    private var client: TestClient
 
     init() throws {
         node = try TestNode()
@@ -44,12 +44,26 @@ import Testing
         #expect(try create("b", 1).error == .none)
     }
 
-    /// Only a rejected request is throttled, until the use beyond ten seconds' worth is repaid.
-    @Test(arguments: [(0.25, 150_000), (2, 10_000), (2.5, 6000)] as [(Double, Int32)])
+    /// Only a rejected request is throttled, until the use beyond eleven seconds' worth is repaid.
+    @Test(arguments: [(0.25, 149_000), (2, 9000), (2.5, 5000)] as [(Double, Int32)])
     func throttleTimeFollowsRate(_ rate: Double, _ expectedMs: Int32) throws {
         try client.setQuota("controller_mutation_rate", to: rate)
         #expect(try create("a", 40).throttleMs == 0)
         #expect(try create("b", 1).throttleMs == expectedMs)
+    }
+
+    @Test(arguments: ["controller.quota", "quota"])
+    mutating func burstFollowsOnlyTheControllersWindows(prefix: String) throws {
+        node = try TestNode {
+            $0.staticConfigs["\(prefix).window.num"] = "10"
+            $0.staticConfigs["\(prefix).window.size.seconds"] = "200"
+        }
+        client = node.connect()
+        try client.setQuota("controller_mutation_rate", to: 0.015)
+        let errors = try ["a", "b", "c", "d"].map { try create($0, 11).error }
+        // The burst is 30 partitions, or else a sixth of one.
+        #expect(errors.count { $0 == .none } == (prefix == "quota" ? 1 : 3))
+        #expect(errors.last == .throttlingQuotaExceeded)
     }
 
     /// Older clients do not know the error code, so they only get a throttle time.

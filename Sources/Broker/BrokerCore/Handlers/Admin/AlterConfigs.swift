@@ -105,10 +105,14 @@ private struct AlterConfigsHandler {
     ) {
         let own = ConfigResource.broker(loop.view.settings.nodeID.rawValue)
         for case .configRecord(let record) in records
-        where context.serves == .broker && record.resourceType == Self.brokerType
-            && record.resourceName != own.name && record.value != nil
-            && BrokerConfigs.isListenerStoreKey(record.name)
+        where record.resourceType == Self.brokerType && record.resourceName != own.name
+            && record.value != nil
         {
+            let needsBroker =
+                DynamicSecurityConfigs.listenerKeys.contains(record.name)
+                ? context.envelope == nil
+                : context.serves == .broker && BrokerConfigs.isListenerStoreKey(record.name)
+            guard needsBroker else { continue }
             let reason =
                 "Unexpected broker id, expected \(own.name), but received \(record.resourceName): "
                 + "send changes of \(record.name) to that broker"

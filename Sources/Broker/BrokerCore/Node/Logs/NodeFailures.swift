@@ -46,7 +46,8 @@ final class NodeFailures {
             return failNode(
                 "all log directories have failed; the last one was \(directory): \(reason)")
         }
-        if let id { directoryReports.recordLoss(of: id) }
+        guard let id else { return }
+        directoryReports.recordLoss(of: id, at: directory, nowMs: context.clock().monotonicMs)
     }
 
     /// Fails the node, which cannot continue without its metadata log.

@@ -47,6 +47,14 @@ public struct NodeMaintenance: Sendable {
         applyRetention(to: view.allCells, now: now)
     }
 
+    /// Expires idle producers (`producer.id.expiration.check.interval.ms`).
+    public func expireProducers(now: ClockReading) {
+        let time = view.expiryClock?.time(now, affectsPeers: false) ?? now.wallMs
+        for cell in view.allCells {
+            cell.locked { if $0.currentEpoch != nil { $0.log.expireProducers(now: time) } }
+        }
+    }
+
     /// Updates which directories are full, and applies retention to those. It is due within a
     /// second after an append, and every second while a directory is full.
     public func checkSpace(now: ClockReading) -> MaintenanceOutcome {

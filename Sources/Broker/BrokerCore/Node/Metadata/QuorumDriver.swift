@@ -30,12 +30,15 @@ final class QuorumDriver {
     /// Requests from other nodes that are waiting for the quorum's response.
     private var tickets: [QuorumTicket: WaitTicket] = [:]
     private var lastTicket: UInt64 = 0
+    /// The voters as last logged.
+    private var voters: VoterSet
     private(set) var voterDelays = VoterDelays()
 
     init(_ context: NodeContext, quorum: QuorumReplica, peers: NodePeers) {
         self.context = context
         self.quorum = quorum
         self.peers = peers
+        voters = quorum.voters
     }
 
     /// Hands a request of another node to this member of the quorum.
@@ -57,6 +60,10 @@ final class QuorumDriver {
     func step() -> Step? {
         for effect in quorum.takeEffects() { pending.append(effect) }
         guard let effect = pending.popFirst() else { return nil }
+        if voters != quorum.voters {
+            let (old, new) = (exchange(&voters, with: quorum.voters).names, voters.names)
+            if old != new { context.report(.quorum(.votersChanged(from: old, to: new))) }
+        }
         switch effect {
         case .committed(let batches): return .committed(batches)
         case .installed(let id, let contents): return .installed(contents, end: id.endOffset)

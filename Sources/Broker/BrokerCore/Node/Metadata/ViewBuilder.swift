@@ -31,6 +31,8 @@ final class ViewBuilder {
     /// The parsed links; `nil` until the first view.
     private var links: ConfiguredLinks?
     private var linkBoard: LinkBoard?
+    /// The last reported `min.insync.replicas` that overrides the static one.
+    private var reportedMinISR: Int64?
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica, logs: LocalLogs,
@@ -44,10 +46,7 @@ final class ViewBuilder {
         let configs = metadata.controller.brokerConfigs
         let environment = context.environment
         shares = ShareRegistry(configs, makeLock: environment.makeLock)
-        clientQuotas = ClientQuotas(
-            windows: max(1, configs.number(.quotaWindowNum) - 1),
-            windowSeconds: configs.number(.quotaWindowSizeSeconds),
-            makeLock: environment.makeLock)
+        clientQuotas = ClientQuotas(configs, makeLock: environment.makeLock)
         scrub = ScrubProgress(context.options, environment)
         expiryClock = ExpiryClock(environment, now: context.clock())
     }
@@ -72,11 +71,17 @@ final class ViewBuilder {
             delta.brokers, before: before, after: metadata.image, now: context.clock().monotonicMs)
     }
 
-    /// Reports broker configs that are stored but that this node does not apply.
+    /// Reports broker configs that are set, but that this node does not apply.
     private func reportSkippedConfigs() {
-        let names = metadata.controller.brokerConfigs.ignoredKeys
-        guard !names.isEmpty else { return }
-        context.report(.config(.notApplied(names)))
+        let configs = metadata.controller.brokerConfigs
+        let names = configs.ignoredKeys
+        if !names.isEmpty { context.report(.config(.notApplied(names))) }
+        // The controller stores its first value as a dynamic one (KIP-966), which surprises users.
+        let inEffect = configs.number(.minInsyncReplicas)
+        guard let configured = context.options.staticConfigs.numberIfSet(.minInsyncReplicas),
+            exchange(&reportedMinISR, with: inEffect) != inEffect, configured != inEffect
+        else { return }
+        context.report(.config(.minISROverridden(configured: configured, inEffect: inEffect)))
     }
 
     /// When `timersDue` next has work, in monotonic ms; `.max` if it has none.

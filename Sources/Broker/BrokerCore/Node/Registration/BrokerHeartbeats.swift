@@ -50,6 +50,14 @@ final class BrokerHeartbeats {
     /// Whether the controller has yet to acknowledge a failed or cordoned log directory.
     var hasDirectoryChanges: Bool { directoryReports.isPending }
 
+    /// Returns a failed directory that has been unreported for `log.dir.failure.timeout.ms`.
+    func overdueDirectory(now: Int64) -> String? {
+        guard let loss = directoryReports.unreportedLoss,
+            let timeoutMs = context.options.staticConfigs.numberIfSet(.logDirFailureTimeoutMs)
+        else { return nil }
+        return now - loss.atMs >= timeoutMs ? loss.path : nil
+    }
+
     /// Requests another heartbeat as soon as the one in flight has been accepted.
     func markNextUrgent() { isNextUrgent = true }
 

@@ -46,6 +46,13 @@ final class BrokerLifecycle {
     /// The deadline for registration, after which the node fails.
     private var registrationDeadline: Int64
     private let registrationTimeoutMs: Int64
+    /// Whether the operator has set the timeout, which then also limits the search for a
+    /// controller.
+    private let isTimeoutExplicit: Bool
+    /// The listeners that dynamic configs have added.
+    private var addedListeners: [NodeOptions.Listener] = []
+    /// When to register the changed listeners, in monotonic ms; `.max` if there is no need.
+    private var nextAmendment = Int64.max
     /// Until when registration waits for the check of the metadata history, in monotonic ms.
     private var historyDeadline: Int64?
     /// The error of the last heartbeat, kept so that it is reported only once.
@@ -70,6 +77,8 @@ final class BrokerLifecycle {
         let now = context.clock().monotonicMs
         nextAttempt = now
         registrationTimeoutMs = configs.number(.initialBrokerRegistrationTimeoutMs)
+        isTimeoutExplicit =
+            context.options.staticConfigs[.initialBrokerRegistrationTimeoutMs] != nil
         registrationDeadline = now + registrationTimeoutMs
     }
 
@@ -99,7 +108,20 @@ final class BrokerLifecycle {
     func step(now: Int64) -> Bool {
         if heartbeats.hasDirectoryChanges, stage == .serving { nextAttempt = .min }
         heartbeats.abandonIfControllerChanged()
+        if let directory = heartbeats.overdueDirectory(now: now) {
+            failures.failNode(
+                "could not report the failed log directory \(directory) to the controller within "
+                    + "log.dir.failure.timeout.ms\(channel.lastFailureText)")
+            return true
+        }
         guard context.options.isBroker, !isInFlight else { return false }
+        if stage == .serving, now >= nextAmendment { amendRegistration(now: now) }
+        if epoch < 0, stage == .unregistered, isTimeoutExplicit, !channel.knowsController,
+            now >= registrationDeadline
+        {
+            failRegistration("no active controller was found")
+            return true
+        }
         switch stage {
         case .gone: return false
         case .registered where stepOpening(now: now): return true
@@ -122,10 +144,14 @@ final class BrokerLifecycle {
         let deadline = historyDeadline ?? now + registrationTimeoutMs
         historyDeadline = deadline
         guard now >= deadline else { return }
+        failRegistration("the active controller did not serve its metadata log")
+    }
+
+    private func failRegistration(_ cause: String) {
         failures.failNode(
-            "could not register the broker: the active controller did not serve its metadata log "
-                + "within initial.broker.registration.timeout.ms; check that the controllers are "
-                + "running and reachable")
+            "could not register the broker: \(cause) within "
+                + "initial.broker.registration.timeout.ms; check that the controllers are "
+                + "running and reachable\(channel.lastFailureText)")
     }
 
     /// Opens the partitions once the metadata has caught up, and starts serving once they are open.
@@ -154,13 +180,12 @@ final class BrokerLifecycle {
 
     // MARK: Registration
 
-    /// Registers this process as a broker, fenced; its epoch is the registration's offset.
-    private func register() {
+    private func registration() -> BrokerRegistrationRequest {
         var request = BrokerRegistrationRequest()
         request.brokerID = context.nodeID
         request.clusterID = metadata.controller.settings.clusterID
         request.incarnationID = incarnationID
-        request.listeners = context.options.listeners.map {
+        request.listeners = (context.options.listeners + addedListeners).map {
             .init(
                 name: $0.name, host: $0.host, port: $0.port, securityProtocol: $0.securityProtocol)
         }
@@ -170,8 +195,13 @@ final class BrokerLifecycle {
         request.rack = context.options.rack
         request.logDirs = context.directories.online.compactMap(\.id).sorted()
         request.previousBrokerEpoch = previousEpoch
+        return request
+    }
+
+    /// Registers this process as a broker, fenced; its epoch is the registration's offset.
+    private func register() {
         isRegistering = true
-        channel.send(request, lane: .heartbeat) { [unowned self] result in
+        channel.send(registration(), lane: .heartbeat) { [unowned self] result in
             isRegistering = false
             let now = context.clock().monotonicMs
             switch result {
@@ -181,6 +211,24 @@ final class BrokerLifecycle {
                 registrationFailed(KafkaError(code: response.errorCode), now)
             case .failure(let error): registrationFailed(error, now)
             }
+        }
+    }
+
+    /// Advertises these listeners beside those of the configuration file.
+    func advertise(_ listeners: [NodeOptions.Listener]) {
+        addedListeners = listeners
+        nextAmendment = .min
+    }
+
+    /// Registers the same incarnation again, which keeps its epoch. A failed directory must be
+    /// reported first, because the controller ignores one that the registration does not list.
+    private func amendRegistration(now: Int64) {
+        guard metadata.ownRegistration?.epoch == epoch, !heartbeats.hasDirectoryChanges else {
+            return
+        }
+        nextAmendment = .max
+        channel.send(registration(), checking: \.errorCode) { [unowned self] response in
+            if response == nil { nextAmendment = min(nextAmendment, now + Self.maxRetryMs) }
         }
     }
 
@@ -212,7 +260,7 @@ final class BrokerLifecycle {
                         + "Upgrade it or, for a metadata.version above "
                         + "\(MetadataVersion.latestProduction), set "
                         + "unstable.feature.versions.enable=true"
-                default: ""
+                default: channel.lastFailureText
                 }
             return failures.failNode("could not register the broker: \(error.name)\(remedy)")
         }

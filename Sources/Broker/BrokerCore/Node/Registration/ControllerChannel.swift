@@ -50,6 +50,9 @@ final class ControllerChannel {
     /// Whether the active controller's location is known.
     var knowsController: Bool { location != .unknown }
 
+    /// A sentence with the last failure of a connection to a controller; empty if there is none.
+    var lastFailureText: String { peers.controllerFailure.map { ". Last failure: \($0)" } ?? "" }
+
     /// Sends a request to the local or remote active controller. `then` receives the response or an
     /// error, never before this call returns.
     func send<Request: ControllerRequest>(

@@ -13,16 +13,20 @@ final class DirectoryReports {
     /// received.
     private var version = 0
     private var acknowledgedVersion = 0
+    /// The failures that the controller has not acknowledged, with their times in monotonic ms.
+    private var unreported: [(path: String, atMs: Int64, version: Int)] = []
 
     init(_ directories: NodeDirectories) { self.directories = directories }
 
     /// Whether there is a change that the controller has not acknowledged.
     var isPending: Bool { version != acknowledgedVersion }
+    var unreportedLoss: (path: String, atMs: Int64)? { unreported.first.map { ($0.path, $0.atMs) } }
 
     /// Records that a directory has failed.
-    func recordLoss(of directory: KafkaUUID) {
+    func recordLoss(of directory: KafkaUUID, at path: String, nowMs: Int64) {
         lost.append(directory)
         version += 1
+        unreported.append((path, nowMs, version))
     }
 
     /// Keeps new partitions out of exactly these directories; `*` stands for all (KIP-1066).
@@ -45,5 +49,8 @@ final class DirectoryReports {
     }
 
     /// Records that the controller has accepted a heartbeat.
-    func acknowledge(_ version: Int) { acknowledgedVersion = version }
+    func acknowledge(_ version: Int) {
+        acknowledgedVersion = version
+        unreported.removeAll { $0.version <= version }
+    }
 }
