@@ -19,13 +19,13 @@ from martlet_server import BINARY, free_port, wait_for
 JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_app="{}";'
 
 
-def alter(node, configs, name=None):
+def alter(node, configs):
     """Sets broker configs, and deletes those whose value is `None`."""
     admin = AdminClient({"bootstrap.servers": node.bootstrap, "log_level": 0})
     entries = [
         ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET if value else AlterConfigOpType.DELETE)
         for key, value in configs.items()]
-    resource = ConfigResource("broker", name or str(node.number), incremental_configs=entries)
+    resource = ConfigResource("broker", str(node.number), incremental_configs=entries)
     admin.incremental_alter_configs([resource])[resource].result(30)
 
 
@@ -90,7 +90,23 @@ def test_a_secured_listener_is_added_survives_a_restart_and_is_removed(new_clust
         anonymous.sendall(wire.request(3, 1, 1, b"\0\0\0\0"))
         assert anonymous.recv(4) == b"", "Metadata before SASL"
 
+    broker = ["--bootstrap-server", cluster.bootstrap]
+    controller = ["--bootstrap-controller", cluster.bootstrap_controllers]
+    for address, change, reason in [
+        (broker, "--entity-name 2 --delete-config listener.name.extra.sasl.enabled.mechanisms", "add it again"),
+        (broker, "--entity-name 2 --delete-config config.providers", "the values use variables"),
+        (broker, "--entity-default --add-config config.providers.file.class=a.Typo", "for each broker instead"),
+        (controller, "--entity-name 2 --delete-config config.providers.file.class", "to that broker"),
+    ]:
+        command = [BINARY, "configs", *address, "--alter", "--entity-type", "brokers", *change.split()]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert result.returncode == 1 and reason in result.stderr
+
     cluster.node(2).stop()
+    (tmp_path / "secrets").write_text("renamed=sesame\n")
+    cluster.node(2).spawn()
+    assert cluster.node(2).process.wait(30) == 1 and "no config provider has a value" in cluster.node(2).tail()
+    (tmp_path / "secrets").write_text("password=sesame\n")
     cluster.node(2).start()
     cluster.healed()
     assert write(f"127.0.0.1:{ports[1]}", settings, 2) == [None, None]
@@ -120,11 +136,13 @@ def test_a_listener_change_that_cannot_work_is_rejected(new_cluster, tmp_path):
     rejects(added(node, "SASL_PLAINTEXT", port, sasl_enabled_mechanisms="PLAIN"), "defines no users")
     rejects({"listeners": added(node, "SSL", port)["listeners"]}, "EXTRA")
     rejects({"listeners": node.overrides["listeners"].replace(str(node.port), str(port))}, "can only add")
+    users = {"sasl_enabled_mechanisms": "PLAIN", "plain_sasl_jaas_config": JAAS.format("${file:/absent:password}")}
+    rejects(added(node, "SASL_PLAINTEXT", port, **users), "the values use variables")
     assert not is_open(port)
 
     alter(node, added(node, "PLAINTEXT", port))
     wait_for(lambda: is_open(port) and [one[2] for one in wire.metadata(port)[0]] == [port], "the listener")
-    rejects(added(node, "SASL_PLAINTEXT", port, sasl_enabled_mechanisms="SCRAM-SHA-256"), "read only at startup")
+    rejects(added(node, "SASL_PLAINTEXT", port, sasl_enabled_mechanisms="SCRAM-SHA-256"), "add it again")
     moved = free_port()
     alter(node, added(node, "PLAINTEXT", moved))
     wait_for(lambda: is_open(moved) and [one[2] for one in wire.metadata(moved)[0]] == [moved], "the new port")

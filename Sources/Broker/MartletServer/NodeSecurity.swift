@@ -147,9 +147,9 @@ final class NodeSecurity: Sendable {
         } catch {
             state.failure = NodeError(
                 "cannot apply the dynamic broker configs [\(configs.names.joined(separator: ", "))]"
-                    + " stored in the metadata log: \(error). Fix the cause, or list the key in "
-                    + "\(ConfigKey.martletDynamicConfigsIgnored) to start without it and then "
-                    + "delete it with martlet configs --alter --delete-config")
+                    + " stored in the metadata log: \(error). Fix the cause, or list the keys in "
+                    + "\(ConfigKey.martletDynamicConfigsIgnored) to start without them, "
+                    + "and delete them with martlet configs --alter --delete-config")
             return false
         }
     }

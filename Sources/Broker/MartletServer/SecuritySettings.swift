@@ -55,9 +55,9 @@ struct SecuritySettings {
             config.staticConfigs[key].map { "\(key)=\($0)" }
         }
         throw NodeError(
-            "the dynamic configs remove or change the listener \(name), but they can only add "
-                + "to the listeners of the configuration file: set "
-                + "\(keys.joined(separator: " and ")) there")
+            "the listener \(name) of the configuration file is absent or different in "
+                + "\(keys.joined(separator: " and ")). Dynamic configs can only add listeners, "
+                + "so they must repeat those of the file")
     }
 
     /// Throws if a dynamic config sets a key store or trust store location while the same store is

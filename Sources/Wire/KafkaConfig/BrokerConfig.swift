@@ -81,10 +81,21 @@ public struct BrokerConfig: Sendable, ConfigValues {
     public func overridden(by dynamic: DynamicSecurityConfigs) throws(ConfigError) -> BrokerConfig {
         var overrides = dynamic.values.texts
         if let providerSources, dynamic.hasVariables {
+            var configs = staticConfigs.texts.merging(overrides) { $1 }
+            // Dynamic providers add to those of the file.
+            let key = ConfigKey.configProviders.name
+            configs[key] = [staticConfigs[key], overrides[key]].compactMap { $0 }.joined(
+                separator: ",")
             var providers = try ConfigProviders(
-                staticConfigs.texts.merging(overrides) { $1 }, files: providerSources.files,
+                configs, files: providerSources.files,
                 environment: providerSources.environment)
             overrides = try providers.resolve(overrides)
+            // The text of a variable would otherwise become a password that anyone can guess.
+            if let (name, variable) = providers.unresolved.first {
+                throw .conflict(
+                    "\(name): no config provider has a value for \(variable). Correct the "
+                        + "variable, its source or config.providers")
+            }
         }
         return try BrokerConfig(
             set: staticConfigs.texts.merging(overrides) { $1 }, warnings: [])

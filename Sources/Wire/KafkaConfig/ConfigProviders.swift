@@ -39,6 +39,8 @@ struct ConfigProviders {
     private let environment: [String: String]
     /// Warnings about variables that could not be resolved, one sentence each.
     private(set) var warnings: [String] = []
+    /// The variables that were left unchanged, and the keys that have them.
+    private(set) var unresolved: [(name: String, variable: String)] = []
 
     private static let key = "config.providers"
     private static let package = "org.apache.kafka.common.config.provider."
@@ -82,7 +84,6 @@ struct ConfigProviders {
     ///
     /// - Throws: `ConfigError` for an unreadable file, or for an environment variable with a path.
     mutating func resolve(_ configs: [String: String]) throws(ConfigError) -> [String: String] {
-        guard !providers.isEmpty else { return configs }
         var resolved = configs
         for name in configs.keys.sorted() where !name.hasPrefix(Self.key) {
             guard let text = configs[name] else { continue }
@@ -109,12 +110,14 @@ struct ConfigProviders {
             if let provider = providers[variable.provider] {
                 let value = try lookUp(variable, in: provider)
                 if value == nil {
+                    unresolved.append((name, String(whole)))
                     warnings.append(
                         "\(name): the config provider has no value for \(whole), so the variable "
                             + "is left unresolved")
                 }
                 result += value ?? String(whole)
             } else {
+                unresolved.append((name, String(whole)))
                 result += whole
             }
         }

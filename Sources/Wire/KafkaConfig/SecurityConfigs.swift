@@ -37,6 +37,11 @@ public struct DynamicSecurityConfigs: Sendable, Equatable {
     /// The keys that define listeners.
     public static let listenerKeys = ["listeners", "listener.security.protocol.map"]
 
+    /// Returns whether `name` is `config.providers` or one of a provider's keys.
+    public static func isProviderKey(_ name: String) -> Bool {
+        name.hasPrefix(ConfigKey.configProviders.name)
+    }
+
     /// Creates an empty set of dynamic configs.
     public init() {}
 
@@ -54,10 +59,10 @@ public struct DynamicSecurityConfigs: Sendable, Equatable {
                 values[name] = own[name]
             }
         }
-        let providers = "config.providers"
+        let providers = ConfigKey.configProviders.name
         guard hasVariables, !ignored.contains(providers) else { return }
         for layer in [defaults, own] where layer[providers] != nil {
-            for name in layer.names where name.hasPrefix(providers) { values[name] = layer[name] }
+            for name in layer.names where Self.isProviderKey(name) { values[name] = layer[name] }
         }
     }
 

@@ -134,27 +134,56 @@ extension Controller {
         // changes.
         let existing = image.configs[resource]
         let changed = configs.keys.filter { configs[$0] != existing[$0] }
+        func needsRestart(_ key: String) -> Bool {
+            BrokerConfigs.changeEffect(key) == .afterRestart
+                && !securesNewListener(key, among: configs, of: resource)
+        }
+        // A deletion counts too, because it would weaken the listener.
+        try refuse(
+            "These configs of an open listener cannot change. Remove the listener and add it "
+                + "again, or change them in the configuration file if the listener is there",
+            (changed + existing.names.filter { configs[$0] == nil }).filter {
+                needsRestart($0) && !listeners(securedBy: $0, among: configs).isEmpty
+            })
         try refuse(
             "These configs are read only at startup. Set them in the node's configuration file "
-                + "and restart it",
-            changed.filter {
-                BrokerConfigs.changeEffect($0) == .afterRestart
-                    && !securesNewListener($0, among: configs, of: resource)
-            })
+                + "and restart it", changed.filter(needsRestart))
+        if resource == .allBrokers { try checkSharedProviders(changeFrom: existing, to: configs) }
         try checkChange(ConfigSet(configs), of: resource)
+    }
+
+    /// Only a broker can check that its variables still resolve, and it stops if they do not.
+    private func checkSharedProviders(changeFrom old: ConfigSet, to new: [String: String])
+        throws(DecisionFailure)
+    {
+        let keys = Set(old.names).union(new.keys).filter(DynamicSecurityConfigs.isProviderKey)
+        guard keys.contains(where: { old[$0] != new[$0] }) else { return }
+        for resource in image.configs.resources.sorted() where resource.type == .broker {
+            let own = DynamicSecurityConfigs(own: image.configs[resource], defaults: [:], file: [:])
+            guard resource != .allBrokers, own.hasVariables else { continue }
+            throw .init(
+                .invalidRequest,
+                "The cluster-wide config providers cannot change while the dynamic configs of "
+                    + "broker \(resource.name) contain variables. Set config.providers for each "
+                    + "broker instead"
+            )
+        }
+    }
+
+    private func listeners(securedBy key: String, among configs: [String: String]) -> [String] {
+        BrokerConfigs.listeners(
+            among: configs[ConfigKey.listeners.name]?.commaSeparated ?? [], securedBy: key)
     }
 
     /// Returns whether `key` is a TLS or SASL key of a listener that `configs` add to a broker.
     private func securesNewListener(
         _ key: String, among configs: [String: String], of resource: ConfigResource
     ) -> Bool {
-        guard let listeners = configs[ConfigKey.listeners.name],
-            let broker = Int32(resource.name).flatMap({ image.brokers[$0] })
-        else { return false }
+        guard let broker = Int32(resource.name).flatMap({ image.brokers[$0] }) else { return false }
         let existing =
             broker.endpoints.map(\.listener)
             + brokerConfigs.list(.controllerListenerNames).map { $0.uppercased() }
-        return BrokerConfigs.listeners(among: listeners.commaSeparated, securedBy: key)
+        return listeners(securedBy: key, among: configs)
             .contains { !existing.contains($0) }
     }
 

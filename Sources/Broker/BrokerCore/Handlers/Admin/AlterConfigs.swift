@@ -106,13 +106,8 @@ private struct AlterConfigsHandler {
         let own = ConfigResource.broker(loop.view.settings.nodeID.rawValue)
         for case .configRecord(let record) in records
         where record.resourceType == Self.brokerType && record.resourceName != own.name
-            && record.value != nil
+            && needsItsBroker(record, context)
         {
-            let needsBroker =
-                DynamicSecurityConfigs.listenerKeys.contains(record.name)
-                ? context.envelope == nil
-                : context.serves == .broker && BrokerConfigs.isListenerStoreKey(record.name)
-            guard needsBroker else { continue }
             let reason =
                 "Unexpected broker id, expected \(own.name), but received \(record.resourceName): "
                 + "send changes of \(record.name) to that broker"
@@ -135,6 +130,20 @@ private struct AlterConfigsHandler {
             if let problem { return loop.respond(rejection(problem), to: context) }
             loop.toController(request, context.at(now))
         }
+    }
+
+    /// Returns whether only the broker that a record names may accept it. Any node accepts a
+    /// deletion for a broker that is down, which that deletion may repair.
+    private func needsItsBroker(_ record: ConfigRecord, _ context: RequestContext) -> Bool {
+        guard let id = Int32(record.resourceName) else { return false }
+        if BrokerConfigs.isListenerStoreKey(record.name) {
+            return context.serves == .broker && record.value != nil
+        }
+        return
+            (DynamicSecurityConfigs.listenerKeys.contains(record.name)
+            || DynamicSecurityConfigs.isProviderKey(record.name))
+            && context.envelope == nil
+            && (record.value != nil || loop.view.image.brokers[id]?.isFenced == false)
     }
 
     /// Returns whether all resources are this broker and the active controller is not on this node.
