@@ -85,6 +85,38 @@ def test_a_voter_address_with_a_brokers_port_is_named(new_cluster, new_server):
     logged(node, f"connections to node 2 at {other.bootstrap} have failed .*is not node 2 of this cluster")
 
 
+@pytest.mark.parametrize("kind", ["denied", "brokers-port"])
+def test_a_broker_names_the_rejection_of_its_fetches(new_cluster, kind):
+    cluster = new_cluster(roles=["broker,controller", "broker"], initial_broker_registration_timeout_ms=4000)
+    first, second = cluster.nodes
+    if kind == "denied":
+        first.write_config({"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
+    else:
+        second.write_config({"controller.quorum.voters": f"1@{first.bootstrap}"})
+    first.format(), second.format()
+    first.start()
+    second.spawn()
+    cause = "needs CLUSTER_ACTION" if kind == "denied" else "not a controller listener"
+    assert second.process.wait(30) == 1
+    logged(second, f"rejects this node with .*{cause}(?s:.*)Last failure: .*{cause}")
+    assert second.output.read_text().count("rejects this node") == 1
+
+
+def test_a_follower_names_the_listener_that_its_leader_lacks(new_cluster):
+    cluster = new_cluster(roles=["broker,controller", "broker"])
+    second = cluster.node(2)
+    listener = f"OTHER://{second.bootstrap}"
+    second.write_config({
+        "listeners": listener, "advertised.listeners": listener, "inter.broker.listener.name": "OTHER",
+        "listener.security.protocol.map": "OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT"})
+    for node in cluster.nodes:
+        node.format()
+        node.start()
+    command = [BINARY, "topics", "--bootstrap-server", cluster.node(1).bootstrap, "--create", "--topic", "t"]
+    subprocess.run([*command, "--replica-assignment", "1:2"], check=True)
+    logged(second, "fetch from broker 1 failed.*it has no listener OTHER")
+
+
 def test_every_node_logs_a_change_of_voters(new_cluster):
     cluster = new_cluster(roles=["broker,controller", "controller", "broker"], dynamic=True)
     cluster.start()

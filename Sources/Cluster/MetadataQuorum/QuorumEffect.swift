@@ -95,4 +95,6 @@ public enum QuorumReport: Sendable, Equatable {
     case abstains(String)
     /// Another member sent invalid data or rejected a request as invalid. Carries the description.
     case refuses(String)
+    /// The node at an endpoint rejects this member, or is no controller.
+    case rejected(by: QuorumEndpoint, reason: String)
 }

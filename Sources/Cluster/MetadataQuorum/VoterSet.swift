@@ -27,13 +27,14 @@ public struct MemberKey: Hashable, Comparable, Sendable {
 }
 
 /// The address of a controller.
-public struct QuorumEndpoint: Hashable, Sendable {
+public struct QuorumEndpoint: Hashable, Sendable, CustomStringConvertible {
     public var host: String
     public var port: UInt16
     public init(host: String, port: UInt16) {
         self.host = host
         self.port = port
     }
+    public var description: String { HostPort(host: host, port: Int(port)).description }
 }
 
 /// A named listener of a controller.
@@ -80,7 +81,7 @@ public struct VoterSet: Equatable, Sendable {
     public var names: [String] {
         voters.map { voter in
             let address = voter.listeners.first.map {
-                "@\(HostPort(host: $0.endpoint.host, port: Int($0.endpoint.port)))"
+                "@\($0.endpoint)"
             }
             let directory = voter.key.directoryID == .zero ? "" : ":\(voter.key.directoryID)"
             return "\(voter.key.id)\(address ?? "")\(directory)"

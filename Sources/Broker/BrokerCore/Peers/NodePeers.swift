@@ -7,7 +7,7 @@ final class NodePeers {
     private let context: NodeContext
     private var calls = PeerCalls<(PeerOutcome) -> Void>()
     /// Why the last connection to a controller failed; `nil` if one has responded since.
-    private(set) var controllerFailure: String?
+    var controllerFailure: String?
 
     init(_ context: NodeContext) {
         self.context = context

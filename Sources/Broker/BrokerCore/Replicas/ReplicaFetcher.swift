@@ -47,6 +47,8 @@ final class ReplicaFetcher: Resumable {
     private var clockReports = ClockReports()
     private var connectionReports = FailureThrottle()
     private var partitionReports = FailureThrottle()
+    /// The reported failure, while the leader is registered without the inter-broker listener.
+    private var missingListener: String?
 
     /// The Fetch versions that the fetcher uses: those with topic ids and the broker epoch.
     static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound
@@ -65,7 +67,7 @@ final class ReplicaFetcher: Resumable {
     /// The largest lag of any partition, in committed records.
     var lag: Int64 { lags.values.max() ?? 0 }
     /// Why the last fetch failed as a whole; `nil` if it succeeded.
-    var lastFailure: String? { backoff.lastFailure }
+    var lastFailure: String? { missingListener ?? backoff.lastFailure }
 
     // MARK: Followed partitions
 
@@ -222,8 +224,10 @@ final class ReplicaFetcher: Resumable {
             outstanding == 0 || outstanding == 1 && !session.isFull && hasNews
         else { return }
         guard let endpoint = loop.view.endpoint(of: id.leader) else {
+            reportMissingListener(on: loop)
             return loop.fetchers.awaitAddress(for: self)
         }
+        missingListener = nil
         requests += 1
         var items: [FetcherSession.Item] = []
         var gone: [ReplicaKey] = []
@@ -339,6 +343,19 @@ final class ReplicaFetcher: Resumable {
             }
         }
         step(on: loop)
+    }
+
+    private func reportMissingListener(on loop: BrokerLoop) {
+        let leader = id.leader.rawValue
+        guard missingListener == nil, loop.view.image.brokers[leader] != nil else { return }
+        let reason =
+            "it has no listener \(loop.view.settings.replication.listener); give all brokers "
+            + "the same inter.broker.listener.name"
+        missingListener = reason
+        loop.emit(
+            .report(
+                .replication(
+                    .fetchFailed(leader: leader, partitions: partitions.count, reason: reason))))
     }
 
     /// Backs off after a connection failure.

@@ -71,6 +71,7 @@ extension QuorumReplica {
         switch ended.purpose {
         case .vote(let voter, let isPreVote):
             guard let response = decoded(VoteResponse.self) else { return false }
+            reportRejection(response.errorCode, by: ended.target.endpoint)
             return try take(response, from: voter, isPreVote: isPreVote)
         case .beginQuorumEpoch:
             guard let response = decoded(BeginQuorumEpochResponse.self) else { return false }
@@ -80,6 +81,10 @@ extension QuorumReplica {
             return try take(response, from: voter)
         case .fetch(let check):
             guard let response = decoded(FetchResponse.self) else { return false }
+            let partitionError = response.responses.first?.partitions.first?.errorCode ?? 0
+            reportRejection(
+                response.errorCode == 0 ? partitionError : response.errorCode,
+                by: ended.target.endpoint)
             return try take(response, in: body, from: ended.target.endpoint, check)
         case .leaderCheck:
             guard let response = decoded(FetchResponse.self) else { return false }
@@ -100,6 +105,22 @@ extension QuorumReplica {
             guard let response = decoded(UpdateRaftVoterResponse.self) else { return false }
             return try take(response)
         }
+    }
+
+    /// Reports the errors that only an operator can correct.
+    private func reportRejection(_ errorCode: Int16, by endpoint: QuorumEndpoint) {
+        let error = KafkaError(code: errorCode)
+        let cause: String
+        switch error {
+        case .clusterAuthorizationFailed, .topicAuthorizationFailed:
+            cause =
+                "this node's principal needs CLUSTER_ACTION on the cluster, or a place in "
+                + "super.users"
+        case .unknownTopicID, .unknownTopicOrPartition:
+            cause = "that port is not a controller listener"
+        default: return
+        }
+        emit(.report(.rejected(by: endpoint, reason: "\(error.name), so \(cause)")))
     }
 
     // MARK: Leader and epoch

@@ -32,6 +32,8 @@ final class QuorumDriver {
     private var lastTicket: UInt64 = 0
     /// The voters as last logged.
     private var voters: VoterSet
+    /// When a rejection by each endpoint was last logged, in monotonic ms.
+    private var rejectionsLoggedMs: [QuorumEndpoint: Int64] = [:]
     private(set) var voterDelays = VoterDelays()
 
     init(_ context: NodeContext, quorum: QuorumReplica, peers: NodePeers) {
@@ -78,6 +80,8 @@ final class QuorumDriver {
             }
         case .report(let report):
             switch report {
+            case .rejected(let endpoint, let reason):
+                guard admitsRejection(by: endpoint, reason) else { return .sent }
             case .abstains, .damaged, .repaired, .superseded, .cannotReadSnapshot: break
             // The other events of a single-voter quorum are not worth reporting.
             default: guard quorum.voters.count > 1 else { return .sent }
@@ -85,6 +89,17 @@ final class QuorumDriver {
             context.report(NodeEvent(report))
         }
         return .sent
+    }
+
+    /// Records a rejection, and returns whether to log it.
+    private func admitsRejection(by endpoint: QuorumEndpoint, _ reason: String) -> Bool {
+        peers.controllerFailure = "\(endpoint): \(reason)"
+        let now = context.clock().monotonicMs
+        if let last = rejectionsLoggedMs[endpoint], now - last < FailureThrottle.intervalMs {
+            return false
+        }
+        rejectionsLoggedMs[endpoint] = now
+        return true
     }
 
     private func send<Message: KafkaRequest>(_ message: Message, of request: QuorumRequest) {
@@ -129,6 +144,8 @@ extension NodeEvent {
             case .repaired(let end, let kept): .quorum(.files(.repaired(end: end, kept: kept)))
             case .superseded(let kept): .quorum(.files(.superseded(kept: kept)))
             case .refuses(let reason): .quorum(.messageRejected(reason: reason))
+            case .rejected(let endpoint, let reason):
+                .quorum(.messageRejected(reason: "\(endpoint) rejects this node with \(reason)"))
             }
     }
 }
