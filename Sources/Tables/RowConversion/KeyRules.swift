@@ -7,6 +7,8 @@ import KafkaText
 package struct KeyRules: Equatable, Sendable {
     /// The limits on `defaults`, which are stored with the table's offsets.
     static let maxDefaults = 32, maxDefaultLength = 100
+    /// The maximum size in bytes of `header`, which is stored there too.
+    static let maxHeaderBytes = 100
 
     /// Whether a key has had a registered schema, so that one with an unknown ID is not just bytes.
     package internal(set) var hasSchemas = false

@@ -108,7 +108,7 @@ package struct RecordKeys {
         var needed = rules
         needed.hasSchemas = true
         if isNewHeader {
-            needed.header = header.map { Array($0.prefix(KeyRules.maxDefaultLength)) }
+            needed.header = header.map { Array($0.prefix(KeyRules.maxHeaderBytes)) }
         }
         for (field, _, name) in format.keyFields?.sorted ?? [] where omitsDefaults {
             guard let text = format.shapes.defaults[field], text != "null",

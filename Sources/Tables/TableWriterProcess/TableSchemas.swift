@@ -62,11 +62,18 @@ package final class GuardedSchemas: Sendable {
 
 /// The schema lookups of one table.
 package final class TableSchemas: SchemaLookup {
+    private struct Lookup: Hashable {
+        let id: SchemaID
+        let isKey: Bool
+    }
+
+    /// The maximum number of entries in `invalid`.
+    private static let maxInvalid = 2000
+
     private let topic: String
     private let source: GuardedSchemas
-    /// The IDs in the current Fetch response that have no usable schema, with the result: first
-    /// those of values, then those of keys.
-    private var invalid: [[SchemaID: SchemaLookupResult]] = [[:], [:]]
+    /// The lookups for the current Fetch response that found no usable schema, with their results.
+    private var invalid: [Lookup: SchemaLookupResult] = [:]
     private var firstLookupMs: Int64?
 
     package init(topic: String, _ source: GuardedSchemas) {
@@ -76,18 +83,18 @@ package final class TableSchemas: SchemaLookup {
 
     /// Forgets the unknown IDs, which may be registered before the next records are written.
     func willFetch() {
-        invalid = [[:], [:]]
+        invalid = [:]
         firstLookupMs = nil
     }
 
     package func schema(_ id: SchemaID, isKey: Bool) -> SchemaLookupResult {
-        let part = isKey ? 1 : 0
-        if let known = invalid[part][id] { return known }
+        let lookup = Lookup(id: id, isKey: isKey)
+        if let known = invalid[lookup] { return known }
         let sinceMs = firstLookupMs ?? Clocks.monotonic
         firstLookupMs = sinceMs
         let result = source.schema(id, of: SchemaUse(topic: topic, isKey: isKey), sinceMs: sinceMs)
         switch result {
-        case .invalid, .unrelated: if invalid[part].count < 1000 { invalid[part][id] = result }
+        case .invalid, .unrelated: if invalid.count < Self.maxInvalid { invalid[lookup] = result }
         case .found, .unavailable: break
         }
         return result
