@@ -59,7 +59,7 @@ class Replica:
         if markers:
             assert len(markers) == 1 and message.key() is None and named[f"{HEADER}.connector"] == "inventory"
             assert payload["op"] == ("t" if markers == ["copy"] else "m")
-            self.caveats = [value for key, value in headers if key == f"{HEADER}.caveat"]
+            self.caveats = [value for key, value in headers if key in (f"{HEADER}.caveat", f"{HEADER}.blindspot")]
             self.mark(markers[0], named[f"{HEADER}.{markers[0]}"], [field["field"] for field in fields])
             return
         assert (payload["op"] == "r") == (self.copy is not None) and not self.problem

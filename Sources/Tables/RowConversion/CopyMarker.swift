@@ -22,7 +22,10 @@ package struct CopyMarker: Equatable, Sendable {
 
     package let kind: Kind
     package let connector: String?
-    /// The ways in which the table can still differ from its source.
+    /// The ways in which the table can still differ from its source, and that a comparison with
+    /// the source cannot find.
+    package let blindSpots: [String]
+    /// The other ways in which the table can still differ.
     package let caveats: [String]
     /// The columns that the table must have; nil if it has them.
     package var schema: IcebergSchema?
@@ -41,7 +44,8 @@ package struct CopyMarker: Equatable, Sendable {
         guard let found = kinds.first(where: { !texts($0.name).isEmpty }) else { return nil }
         kind = found.kind
         connector = texts("connector").first
-        caveats = Array(texts("caveat").prefix(Self.maxCaveats))
+        blindSpots = Array(texts("blindspot").prefix(Self.maxCaveats))
+        caveats = Array(texts("caveat").prefix(Self.maxCaveats - blindSpots.count))
     }
 }
 

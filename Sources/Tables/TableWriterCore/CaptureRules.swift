@@ -113,6 +113,7 @@ extension CaptureState {
         default: return .skip
         }
         connector = marker.connector
+        blindSpots = marker.blindSpots
         caveats = marker.caveats
         guard problem == nil, let schema = marker.schema else { return .skip }
         return .conform(schema)

@@ -26,8 +26,9 @@ package struct CaptureState: Equatable, Sendable {
     var phase = Phase.following
     /// The timestamp of the copy that the rows are from; nil if no such copy keeps them right.
     package var copiedMs: Int64?
-    /// The connector's name and its caveats, from its last marker.
+    /// The connector's name and its two kinds of caveats, from its last marker.
     var connector: String?
+    var blindSpots: [String] = []
     var caveats: [String] = []
     /// Whether the last event had no schema.
     var isUntyped = false
@@ -46,19 +47,26 @@ package struct CaptureState: Equatable, Sendable {
         }
     }
 
-    /// Returns the ways in which a running table can differ from its source.
-    func differences(topic: String) -> [String] {
+    /// Whether the connector sends markers. One that reports a problem before its first copy does.
+    private var isMarked: Bool { copiedMs != nil || connector != nil && problem != nil }
+
+    /// Those of the `differences` that a comparison with the database cannot find, because its
+    /// rows are read with the same conversion.
+    package var undetectableDifferences: [String] {
         let untyped =
             "the events have no schemas, so decimals, dates and times are stored as they are "
             + "encoded; set value.converter.schemas.enable=true on the connector, and rebuild"
+        return (isMarked ? blindSpots : []) + (isUntyped ? [untyped] : [])
+    }
+
+    /// Returns the ways in which a running table can differ from its source.
+    func differences(topic: String) -> [String] {
         let unmarked =
             "its connector does not have martlet.table.copies=true, so the table can miss TRUNCATE, "
             + "a dropped table, columns that were added with a default, renamed or dropped, "
             + "generated columns, changes of a deferrable key and large arrays, and a null can "
             + "become its column's default; \(Remedy.rebuild(topic)) corrects that"
-        // A connector that reports a problem before its first copy has markers too.
-        let isMarked = copiedMs != nil || connector != nil && problem != nil
-        return (isMarked ? caveats : [unmarked]) + (isUntyped ? [untyped] : [])
+        return (isMarked ? caveats : [unmarked]) + undetectableDifferences
     }
 
     /// Parses `json`. Missing and invalid members get their defaults.
@@ -68,6 +76,7 @@ package struct CaptureState: Equatable, Sendable {
         phase = phases.first { $0.name == json["phase"]?.string } ?? .following
         copiedMs = json["copiedMs"]?.int64
         connector = json["connector"]?.string
+        blindSpots = json["blindSpots"]?.array?.compactMap(\.string) ?? []
         caveats = json["caveats"]?.array?.compactMap(\.string) ?? []
         isUntyped = json["untyped"] == .boolean(true)
         keyForm = json["keyForm"]?.int64.map { UInt64(bitPattern: $0) }
@@ -80,6 +89,7 @@ package struct CaptureState: Equatable, Sendable {
             "phase": phase == .following ? nil : .string(phase.name),
             "reason": problem.map { .string($0) }, "copiedMs": copiedMs.map { .integer($0) },
             "connector": connector.map { .string($0) },
+            "blindSpots": blindSpots.isEmpty ? nil : .array(blindSpots.map { .string($0) }),
             "caveats": caveats.isEmpty ? nil : .array(caveats.map { .string($0) }),
             "untyped": .flag(isUntyped),
             "keyForm": keyForm.map { .integer(Int64(bitPattern: $0)) }, "snapshot": snapshot?.json,

@@ -74,8 +74,11 @@ struct TableVerification {
         let table = try open()
         let isDatabase = options.has("--database")
         let result = try isDatabase ? compareWithDatabase(table) : compareWithTopic(table)
+        let stored = table.metadata.properties[TableOffsets.prefix + overview.topic]
+        let capture = isDatabase ? stored.flatMap { TableOffsets($0) }?.state.capture : nil
         let report = VerificationReport(
-            result: result, table: try cluster.table(of: overview.topic), isDatabase: isDatabase)
+            result: result, table: try cluster.table(of: overview.topic), isDatabase: isDatabase,
+            blindSpots: capture?.undetectableDifferences ?? [])
         console.print(options.has("--json") ? "\(report.json)" : report.text)
         return report.exitCode
     }
@@ -191,20 +194,11 @@ struct VerificationReport {
     let result: Comparison
     let table: TableOverview
     let isDatabase: Bool
+    /// The ways in which the table can differ although the comparison has found nothing.
+    let blindSpots: [String]
 
     /// Whether the table will get the topic's further records by itself.
     private var isWritten: Bool { ![.stopped, .failing, .silent].contains(table.state) }
-
-    /// The caveats about values that the connector omits or converts with a loss. The database's
-    /// rows are read with the same conversion, so the comparison cannot find that loss.
-    private var blindSpots: [String] {
-        let keys = [
-            "handling.mode", "time.precision.mode", "include.unknown.datatypes", "schemas.enable",
-            "inherit",
-        ]
-        let caveats = isDatabase ? table.status?.caveats ?? [] : []
-        return caveats.filter { caveat in keys.contains { caveat.contains($0) } }
-    }
 
     var exitCode: Int32 {
         if result.differences > 0 || !isWritten { return 1 }

@@ -75,7 +75,7 @@ import Testing
         #expect(try table([], identity: []).problem?.contains("REPLICA IDENTITY FULL") == true)
         #expect(try table([], identity: nil).problem == nil)
         let lossy = try table([Self.column(2, "odd", 600)], config: ["skipped.operations": "d"])
-        #expect(lossy.caveats.count == 2)
+        #expect(lossy.caveats.map(\.isBlindSpot) == [false, true])
     }
 
     @Test func fingerprintFollowsTokenSettingsAndVersions() throws {

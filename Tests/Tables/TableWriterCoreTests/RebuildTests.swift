@@ -2,11 +2,12 @@ import Foundation
 import Iceberg
 import IcebergOperations
 import KafkaConfig
+import KafkaRecords
 import KafkaText
-import RowConversion
 import TableTestSupport
 import Testing
 
+@testable import RowConversion
 @testable import TableWriterCore
 
 /// Successors, connectors' copies, and the guards against rows that would return or remain.
@@ -160,6 +161,20 @@ import Testing
             try watch(lake, try Shell(lake)).dropFirst() == [
                 ["0@11 id=6", "0@12 id=7", "0@13 id=8"]
             ])
+    }
+
+    @Test func blindSpotsAreKeptApartFromOtherCaveats() throws {
+        let names = ["", ".columns"] + Array(repeating: ".caveat", count: 6) + [".blindspot"]
+        let headers = names.map {
+            RecordHeader(key: CopyMarker.header + $0, value: Array($0.utf8))
+        }
+        let marker = try #require(CopyMarker(headers))
+        #expect(marker.blindSpots == [".blindspot"] && marker.caveats.count == 5)
+        let state = CaptureState(json: [
+            "copiedMs": .integer(1), "blindSpots": ["rounds"], "caveats": ["omits inherited rows"],
+        ])
+        #expect(state.undetectableDifferences == ["rounds"])
+        #expect(state.differences(topic: "t") == ["omits inherited rows", "rounds"])
     }
 
     @Test func aProblemStopsTheTableUntilTheConnectorResumes() throws {

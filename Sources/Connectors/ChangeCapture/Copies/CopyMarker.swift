@@ -48,12 +48,14 @@ extension ChangeRecords {
     ///
     /// - Parameter caveats: the ways in which the records can differ from the table's rows.
     package func marker(
-        _ marker: CopyMarker, _ format: TableFormat, caveats: [String], source: ConnectValue
+        _ marker: CopyMarker, _ format: TableFormat, caveats: [Caveat], source: ConnectValue
     ) -> ConnectRecord {
         let prefix = CopyMarker.tableHeader
         let headers =
             [marker.header, ConnectHeader(prefix + ".connector", text: connector)]
-            + caveats.map { ConnectHeader(prefix + ".caveat", text: $0) }
+            + caveats.map {
+                ConnectHeader(prefix + ($0.isBlindSpot ? ".blindspot" : ".caveat"), text: $0.text)
+            }
         return change(
             marker == .copy ? .truncate : .message, format, before: nil, after: nil, source,
             contextHeaders + headers)

@@ -30,20 +30,24 @@ package struct CopySettings: Sendable {
     ]
 
     /// The settings with which the records of every table can differ from its rows.
-    private static let lossySettings: [(key: String, values: [String], effect: String)] = [
-        ("decimal.handling.mode", ["double"], "rounds decimals"),
-        ("time.precision.mode", ["connect"], "truncates times to milliseconds"),
-        ("errors.tolerance", ["all"], "skips records that cannot be converted"),
-        ("event.processing.failure.handling.mode", ["warn", "skip", "ignore"], "skips changes"),
-        ("inconsistent.schema.handling.mode", ["warn", "skip", "ignore"], "skips changes"),
+    private static let lossySettings: [(key: String, values: [String], effect: Caveat)] = [
+        ("decimal.handling.mode", ["double"], Caveat("rounds decimals", isBlindSpot: true)),
+        (
+            "time.precision.mode", ["connect"],
+            Caveat("truncates times to milliseconds", isBlindSpot: true)
+        ),
+        ("errors.tolerance", ["all"], Caveat("skips records that cannot be converted")),
+        ("event.processing.failure.handling.mode", ["warn", "skip", "ignore"], skipsChanges),
+        ("inconsistent.schema.handling.mode", ["warn", "skip", "ignore"], skipsChanges),
     ]
+    private static let skipsChanges = Caveat("skips changes", isBlindSpot: true)
 
     /// Whether every captured table is copied.
     package let includesAll: Bool
     private var tokens: [String: String] = [:]
     private let content: [String]
     /// The caveats that apply to all tables.
-    private(set) var caveats: [String] = []
+    private(set) var caveats: [Caveat] = []
 
     /// Reads the keys, and records an error if the snapshot mode does not stream.
     init(_ values: inout PluginConfig, _ mode: SnapshotMode) {
@@ -77,10 +81,11 @@ package struct CopySettings: Sendable {
         for (key, lossy, effect) in Self.lossySettings {
             guard let value = properties[key]?.javaTrimmed.lowercased(), lossy.contains(value)
             else { continue }
-            caveats.append("\(key)=\(value) \(effect)")
+            caveats.append(
+                Caveat("\(key)=\(value) \(effect.text)", isBlindSpot: effect.isBlindSpot))
         }
         if properties["transforms"]?.javaTrimmed.isEmpty == false {
-            caveats.append("the connector's transforms can change or drop records")
+            caveats.append(Caveat("the connector's transforms can change or drop records"))
         }
     }
 
@@ -129,19 +134,21 @@ extension CaptureSettings {
     /// Returns the ways in which the settings let a table's records differ from its rows.
     ///
     /// - Parameter hasPrimaryKey: whether the key of its records is the primary key.
-    package func caveats(of table: TableName, hasPrimaryKey: Bool) -> [String] {
+    package func caveats(of table: TableName, hasPrimaryKey: Bool) -> [Caveat] {
         var caveats = copies.caveats
         let operations: [(ChangeOperation, String)] = [
             (.create, "inserts"), (.update, "updates"), (.delete, "deletes"),
         ]
         for (operation, name) in operations where skips(operation) {
-            caveats.append("skipped.operations omits \(name)")
+            caveats.append(Caveat("skipped.operations omits \(name)"))
         }
         if filters.snapshotStatement(for: table) != nil {
-            caveats.append("copies have only the rows of snapshot.select.statement.overrides")
+            caveats.append(
+                Caveat("copies have only the rows of snapshot.select.statement.overrides"))
         }
         if !hasPrimaryKey {
-            caveats.append("the key is not the primary key, so rows with equal keys become one")
+            caveats.append(
+                Caveat("the key is not the primary key, so rows with equal keys become one"))
         }
         return caveats
     }

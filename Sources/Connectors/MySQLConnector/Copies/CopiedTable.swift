@@ -5,7 +5,7 @@ import MySQLCore
 /// One definition of a copied table, with the ways in which its records can differ from its rows.
 struct CopiedTable {
     let table: CapturedTable
-    let caveats: [String]
+    let caveats: [Caveat]
 
     /// Queries the server's present keys of the table.
     ///
@@ -25,11 +25,12 @@ struct CopiedTable {
             && column.isUnsigned && table.format.usesColumn(at: index)
         {
             caveats.append(
-                "values of \(column.name) from 2^63 on become negative without "
-                    + "bigint.unsigned.handling.mode=precise")
+                Caveat(
+                    "values of \(column.name) from 2^63 on become negative without "
+                        + "bigint.unsigned.handling.mode=precise", isBlindSpot: true))
         }
         if try await Self.hasCascades(id, schemas) {
-            caveats.append("the binlog omits the changes that cascading foreign keys cause")
+            caveats.append(Caveat("the binlog omits the changes that cascading foreign keys cause"))
         }
         self.table = table
         self.caveats = caveats

@@ -258,7 +258,7 @@ final class TableCopies {
     }
 
     private func emit(
-        _ marker: CopyMarker, _ format: TableFormat, caveats: [String], at cursor: BinlogCursor
+        _ marker: CopyMarker, _ format: TableFormat, caveats: [Caveat], at cursor: BinlogCursor
     ) {
         let records = context.records
         let name = format.table

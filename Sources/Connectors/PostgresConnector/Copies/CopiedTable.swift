@@ -13,7 +13,7 @@ final class CopiedTable: Sendable {
     let key: [Int]
     /// The reason why the table's changes cannot be followed; nil if they can.
     let problem: String?
-    let caveats: [String]
+    let caveats: [Caveat]
     /// A hash of the settings and the definition. It includes the catalog rows' versions, so that
     /// it does not return to an earlier value when DDL is undone.
     let fingerprint: String
@@ -75,14 +75,14 @@ final class CopiedTable: Sendable {
 
     private static func caveats(
         _ entry: CatalogEntry, _ relation: RelationFormat, _ filters: CaptureFilters
-    ) -> [String] {
+    ) -> [Caveat] {
         let placement = entry.placement
         let omitted = entry.columns.enumerated().filter { index, column in
             !relation.format.usesColumn(at: index)
                 && filters.includes(
                     column: column.name, of: placement.table, ancestors: placement.ancestors)
         }
-        var caveats = omitted.map {
+        var losses = omitted.map {
             "the column \($1.name) has an unsupported type, and is omitted without "
                 + "include.unknown.datatypes=true"
         }
@@ -91,14 +91,15 @@ final class CopiedTable: Sendable {
             guard (schema?.valueSchema ?? schema)?.name == "io.debezium.time.MicroDuration" else {
                 continue
             }
-            caveats.append(
+            losses.append(
                 "the months and days of \(column.name) become microseconds without "
                     + "interval.handling.mode=string")
         }
         if placement.hasHeirs {
-            caveats.append("the rows of tables that inherit from it are only in their own tables")
+            losses.append("the rows of tables that inherit from it are only in their own tables")
         }
-        return caveats + (entry.hasRowFilter ? ["the publication's row filter omits changes"] : [])
+        return losses.map { Caveat($0, isBlindSpot: true) }
+            + (entry.hasRowFilter ? [Caveat("the publication's row filter omits changes")] : [])
     }
 
     // MARK: Changes of the definition

@@ -114,7 +114,7 @@ struct CopyStates {
         emit(marker, table.format, caveats: table.caveats)
     }
 
-    private mutating func emit(_ marker: CopyMarker, _ format: TableFormat, caveats: [String]) {
+    private mutating func emit(_ marker: CopyMarker, _ format: TableFormat, caveats: [Caveat]) {
         reported.insert(format.topic)
         let source = source(of: format.table)
         ledger.emit([fields.records.marker(marker, format, caveats: caveats, source: source)])
