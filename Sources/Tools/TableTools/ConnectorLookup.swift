@@ -31,8 +31,8 @@ struct ConnectService {
         let json = (try? JSONValue(parsing: reply.body)) ?? .null
         guard (200...299).contains(reply.status) else {
             throw Failure(
-                "The Connect worker has responded with status \(reply.status): "
-                    + (json["message"]?.string ?? ""))
+                "The Connect worker \(url) has responded with status \(reply.status)"
+                    + (json["message"]?.string.map { ": \($0)" } ?? "."))
         }
         return json
     }
@@ -65,6 +65,14 @@ struct RemoteConnector {
     private static func tokenKey(_ topic: String) -> String { "martlet.table.copy.\(topic)" }
 }
 
+/// Whether a connector sends changes.
+enum ConnectorState {
+    case running
+    case idle(reason: String)
+    /// The workers could not be queried.
+    case unknown(reason: String)
+}
+
 /// Finds the connector that writes a `cdc` table's topic.
 struct ConnectorLookup {
     static let options: [OptionSpec] = [
@@ -74,6 +82,10 @@ struct ConnectorLookup {
         .value(
             "--connector", label: "name", help: "The connector, if several could write the topic."),
     ]
+
+    /// A group that the user may not describe is not listed, so it looks like an absent one.
+    private static let noWorkers =
+        "no Connect worker is running, or this user lacks the DESCRIBE permission on its group."
 
     private let urls: [String]
     private let name: String?
@@ -117,26 +129,27 @@ struct ConnectorLookup {
                     + "use --from snapshot or --from topic.")
     }
 
-    /// Returns why a connector sends no changes; nil if it runs, or if a worker does not respond.
-    func standstill(of connector: String) -> String? {
-        var isKnown = !urls.isEmpty
+    /// Queries the workers, and returns the state of each connector.
+    func states(of connectors: [String]) -> [ConnectorState] {
+        var runs: [ConnectRun] = []
+        var failure = urls.isEmpty ? Self.noWorkers : nil
         for url in urls {
             let service = ConnectService(url: url, timeoutSeconds: 5)
-            guard let all = try? service.send("GET", "/connectors?expand=status") else {
-                isKnown = false
-                continue
-            }
-            guard let status = all[connector]?["status"] else { continue }
-            let runs = [status["connector"] ?? .null] + (status["tasks"]?.array ?? [])
-            return runs.lazy.compactMap { run in
-                guard let state = run["state"]?.string,
-                    ["FAILED", "PAUSED", "STOPPED"].contains(state)
-                else { return nil }
-                let error = run["trace"]?.string?.split(separator: "\n").first
-                return "The connector \(connector) is \(state)" + (error.map { ": \($0)" } ?? ".")
-            }.first
+            do {
+                let response = try service.send("GET", "/connectors?expand=status")
+                runs += try ConnectRun.all(in: response, at: url)
+            } catch { failure = (error as? Failure)?.message ?? "\(url): \(error)" }
         }
-        return isKnown ? "No running worker has the connector \(connector)." : nil
+        return connectors.map { name in
+            let own = runs.filter { $0.connector == name }
+            guard !own.isEmpty else {
+                return failure.map { .unknown(reason: $0) }
+                    ?? .idle(reason: "No running worker has the connector \(name).")
+            }
+            guard let idle = own.first(where: \.isIdle) else { return .running }
+            let error = idle.error.map { ": \($0)" } ?? "."
+            return .idle(reason: "The connector \(name) is \(idle.state)\(error)")
+        }
     }
 
     private func connectors(at service: ConnectService) throws -> [RemoteConnector] {

@@ -24,14 +24,35 @@ enum TableListing {
             console.error(
                 "Tables that can differ from their databases: \(uncertain). See --describe.")
         }
-        let connectors = Set(tables.compactMap { $0.status?.connector }).sorted()
-        // A user who may not describe the workers' group still gets the tables.
-        let lookup = connectors.isEmpty ? nil : try? ConnectorLookup(cluster)
-        let standstills = connectors.compactMap { lookup?.standstill(of: $0) }
-        for line in standstills { console.error("Tables get no changes. \(line)") }
+        let hasIdleConnector = reportConnectors(of: tables, cluster, console)
         let healthy: [TableStatus.State] = [.starting, .running, .rebuilding]
-        return isList || standstills.isEmpty && tables.allSatisfy { healthy.contains($0.state) }
+        return isList || !hasIdleConnector && tables.allSatisfy { healthy.contains($0.state) }
             ? 0 : 1
+    }
+
+    /// Names the tables' connectors that are not known to run. Returns whether one is idle.
+    private static func reportConnectors(
+        of tables: [TableOverview], _ cluster: AdminSession, _ console: Console
+    ) -> Bool {
+        let names = Set(tables.compactMap { $0.status?.connector }).sorted()
+        guard !names.isEmpty else { return false }
+        let states: [ConnectorState]
+        do { states = try ConnectorLookup(cluster).states(of: names) } catch {
+            let cause = (error as? Failure)?.message ?? "\(error)"
+            states = names.map { _ in .unknown(reason: "cannot find the workers: \(cause)") }
+        }
+        var hasIdle = false
+        for (name, state) in zip(names, states) {
+            switch state {
+            case .running: break
+            case .idle(let reason):
+                hasIdle = true
+                console.error("Tables get no changes. \(reason)")
+            case .unknown(let reason):
+                console.error("The state of the connector \(name) was not checked: \(reason)")
+            }
+        }
+        return hasIdle
     }
 
     private static func list(_ tables: [TableOverview]) -> String {

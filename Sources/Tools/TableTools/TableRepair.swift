@@ -63,7 +63,7 @@ struct TableRepair {
         } watch: {
             guard check.hasPassed else { return }
             check = Deadline(milliseconds: Self.connectorCheckMs)
-            guard let reason = lookup.standstill(of: connector.name) else { return }
+            guard case .idle(let reason) = lookup.states(of: [connector.name])[0] else { return }
             throw Failure(reason, remedy: "The rebuild continues once the connector runs.")
         }
     }

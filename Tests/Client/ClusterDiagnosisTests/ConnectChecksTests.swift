@@ -24,7 +24,7 @@ import Testing
         DoctorChecksTests.Plant("jvm-restarts") { $0.connect.metrics = exits("java", 3) },
     ]
 
-    private static func run(_ task: Int?, _ state: String) -> ClusterSnapshot.ConnectRun {
+    private static func run(_ task: Int?, _ state: String) -> ConnectRun {
         .init(
             url: "http://a:1", connector: "my/sink", task: task, state: state, worker: "b:1",
             error: "denied")

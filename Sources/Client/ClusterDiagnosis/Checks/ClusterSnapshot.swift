@@ -173,6 +173,8 @@ extension ClusterSnapshot {
         /// The log directories, by path.
         var directories: [String: Directory] = [:]
         var metrics: NodeMetrics?
+        /// The damage and the differences that it knows; `nil` if it does not report them.
+        var scrub: ScrubStatus?
         /// The reads from the remote store that failed between two scrapes, by topic.
         var newRemoteReadErrors: [String: Int64] = [:]
 

@@ -13,30 +13,6 @@ extension ClusterSnapshot {
         /// The series of `ConnectQueries.metrics`, by the ID of their worker.
         var metrics: [String: [MetricSample]] = [:]
     }
-
-    /// The status of a connector, or of one of its tasks.
-    struct ConnectRun: Equatable {
-        /// The URL of the worker that returned it, or empty if it is from a status topic.
-        var url: String
-        var connector: String
-        /// The task's number; `nil` for the connector itself.
-        var task: Int?
-        /// The state as in the REST API, such as `FAILED`.
-        var state: String
-        /// The `host:port` of the worker that runs it.
-        var worker: String?
-        /// The first line of its error.
-        var error: String?
-
-        /// Whether no worker runs it.
-        var isUnassigned: Bool { state == "UNASSIGNED" }
-        /// Whether its worker reports that it runs without making progress.
-        var isStalled: Bool {
-            state == "RUNNING" && error?.hasPrefix("The task is stalled") == true
-        }
-        /// Whether it runs with an error, and is not stalled.
-        var isRetrying: Bool { state == "RUNNING" && error != nil && !isStalled }
-    }
 }
 
 /// Checks of Connect.

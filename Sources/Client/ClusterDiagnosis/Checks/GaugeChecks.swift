@@ -1,5 +1,7 @@
 import BlockingAdmin
 import HealthConditions
+import KafkaWire
+import NodeStatus
 
 /// A condition that a node detects itself, and reports with a gauge.
 struct GaugeCheck: Sendable {
@@ -14,24 +16,35 @@ struct GaugeCheck: Sendable {
     let cause: @Sendable (_ value: Int64, _ label: String) -> String
     /// The command to suggest, without connection options.
     var command: String?
+    /// Returns the partition of each item that the gauge counts.
+    var partitions: @Sendable (ScrubStatus) -> [TopicPartition] = { _ in [] }
 
     /// The name of the gauge.
     var metric: String { Condition.named(id).metric ?? "" }
 
     /// The check that returns a finding for each series above the threshold.
     var check: Check {
-        Check(id, needs: .metrics) { [metric] snapshot in
+        Check(id, needs: .metrics) { snapshot in
             snapshot.reachableBrokers.flatMap { broker in
-                let samples = broker.metrics?.conditions ?? []
-                return samples.filter { $0.name == metric && $0.value > threshold }.map { sample in
+                causes(on: broker).map { cause in
                     Finding(
-                        subject: isClusterWide ? "cluster" : "broker \(broker.id)",
-                        cause: cause(
-                            Int64(exactly: sample.value.rounded()) ?? 1, sample.labels[label] ?? "?"
-                        ),
+                        subject: isClusterWide ? "cluster" : "broker \(broker.id)", cause: cause,
                         command: command.map { "\($0) \(snapshot.connection)" })
                 }
             }
+        }
+    }
+
+    /// The scrubber's status names the partitions, and replaces a gauge that could not be read.
+    private func causes(on broker: ClusterSnapshot.Broker) -> [String] {
+        let affected = broker.scrub.map(partitions) ?? []
+        let names = affected.isEmpty ? "" : ": " + Formatting.list(Set(affected).sorted())
+        guard let samples = broker.metrics?.conditions else {
+            return affected.isEmpty ? [] : [cause(Int64(affected.count), "") + names]
+        }
+        let metric = metric
+        return samples.filter { $0.name == metric && $0.value > threshold }.map {
+            cause(Int64(exactly: $0.value.rounded()) ?? 1, $0.labels[label] ?? "?") + names
         }
     }
 }
@@ -65,11 +78,13 @@ extension GaugeCheck {
         GaugeCheck(
             id: "damaged-replica",
             cause: { count, _ in "damage in \(Formatting.count(count, "replica"))" },
-            command: "martlet scrub status"),
+            command: "martlet scrub status",
+            partitions: { Array(Set($0.damage.map(\.partition))) }),
         GaugeCheck(
             id: "repair-blocked",
             cause: { count, _ in "\(Formatting.count(count, "segment")) cannot be repaired" },
-            command: "martlet scrub status"),
+            command: "martlet scrub status",
+            partitions: { $0.damage.filter(\.isBlocked).map(\.partition) }),
         GaugeCheck(
             id: "stray-replicas", label: "logDirectory",
             cause: { "the *-stray directories in \($1) hold \(Formatting.bytes($0))" }),
@@ -79,7 +94,8 @@ extension GaugeCheck {
         GaugeCheck(
             id: "replicas-differ",
             cause: { count, _ in "the replicas of \(Formatting.count(count, "partition")) differ" },
-            command: "martlet scrub status"),
+            command: "martlet scrub status",
+            partitions: { $0.verdicts.filter { !$0.differences.isEmpty }.map(\.partition.name) }),
         GaugeCheck(
             id: "scrub-overdue",
             cause: { _, _ in "the running scrub has exceeded martlet.scrub.interval.ms" },

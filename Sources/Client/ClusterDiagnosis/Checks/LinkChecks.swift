@@ -45,11 +45,14 @@ extension ClusterSnapshot {
             let found =
                 link.lateWrites + kinds.flatMap { kind in link.findings.filter { $0.kind == kind } }
             guard let first = found.first else { return nil }
+            let copies = link.topics.filter(\.state.phase.isCopy).map(\.name)
             return Finding(
                 subject: "link \(link.name)",
                 cause: "it reports \(Formatting.count(found.count, "problem")), such as "
                     + "'\(first.kind.rawValue)'"
                     + (first.subject.isEmpty ? "" : " for \(first.subject)"),
+                effect: first.kind == .unavailable && !copies.isEmpty
+                    ? "the copy of \(Formatting.list(copies)) may be out of date" : nil,
                 remedy: first.message.isEmpty ? nil : first.message, command: describing(link))
         }
     }

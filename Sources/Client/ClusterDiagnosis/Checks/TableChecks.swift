@@ -69,12 +69,12 @@ extension ClusterSnapshot {
         guard !connect.runs.isEmpty || !connect.metrics.isEmpty else { return [] }
         let names = Dictionary(grouping: tables) { $0.status?.connector ?? "" }
         return names.sorted { $0.key < $1.key }.compactMap { name, tables in
-            let states = connect.runs.filter { $0.connector == name }.map(\.state)
-            let idle = states.first { ["FAILED", "PAUSED", "STOPPED"].contains($0) }
-            guard !name.isEmpty, states.isEmpty || idle != nil else { return nil }
+            let runs = connect.runs.filter { $0.connector == name }
+            let idle = runs.first(where: \.isIdle)
+            guard !name.isEmpty, runs.isEmpty || idle != nil else { return nil }
             return Finding(
                 subject: "connector \(name)",
-                cause: (idle.map { "it is \($0)" } ?? "no worker that has responded has it")
+                cause: (idle.map { "it is \($0.state)" } ?? "no worker that has responded has it")
                     + ", and it is the source of \(Formatting.list(tables.map(\.table)))")
         }
     }

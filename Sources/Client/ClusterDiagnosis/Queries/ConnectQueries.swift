@@ -1,6 +1,7 @@
 import BlockingAdmin
 import HealthConditions
 import KafkaProtocol
+import KafkaTLS
 import KafkaText
 import MartletClient
 import MartletHTTPClient
@@ -32,11 +33,10 @@ struct ConnectQueries {
     private static let maxAttempts = 3
     /// The largest response in bytes.
     private static let maxResponseBytes = 32 << 20
-    /// The number of characters of an error that a finding quotes.
-    private static let maxErrorLength = 300
 
     let session: TolerantSession
     let workers: ConnectWorkers
+    let tls: ClientTLS?
     /// The delay in ms after which an unassigned task is looked at again.
     let interval: Int
 
@@ -101,7 +101,7 @@ struct ConnectQueries {
         _ mirror: MirrorStatusQuery, of group: String, to state: inout ClusterSnapshot.ConnectState
     ) {
         let subject = "group \(group)"
-        func query() -> [ClusterSnapshot.ConnectRun] {
+        func query() -> [ConnectRun] {
             guard let found = session.call(.connect, subject, mirror.runs) else { return [] }
             if found == nil {
                 session.recordGap(.connect, subject, reason: Self.noWorkers, isExpected: true)
@@ -116,7 +116,7 @@ struct ConnectQueries {
     /// Returns the failure if the worker does not list its connectors.
     private func add(_ url: String, to state: inout ClusterSnapshot.ConnectState) -> HTTPFailure? {
         let url = url.hasSuffix("/") ? String(url.dropLast()) : url
-        let runs: [ClusterSnapshot.ConnectRun]
+        let runs: [ConnectRun]
         do throws(HTTPFailure) { runs = try confirmedRuns(at: url) } catch { return error }
         // Two specified workers may belong to one group, and list the same connectors.
         let listed = Set(state.runs.compactMap(\.worker))
@@ -130,17 +130,18 @@ struct ConnectQueries {
     }
 
     /// Returns a worker's connectors and tasks.
-    private func confirmedRuns(at url: String) throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
+    private func confirmedRuns(at url: String) throws(HTTPFailure) -> [ConnectRun] {
         try confirmed { () throws(HTTPFailure) in
-            try Self.runs(in: try get([url + "/connectors?expand=status"])[0].get(), at: url)
+            let body = try get([url + "/connectors?expand=status"])[0].get().successfulBody()
+            return try ConnectRun.all(in: (try? JSONValue(parsing: body)) ?? .null, at: url)
         }
     }
 
     /// Returns the connectors and tasks of a query. One is unassigned only if it stays so for
     /// `interval`, because each is for a moment when it starts or moves.
     private func confirmed<Failure>(
-        _ query: () throws(Failure) -> [ClusterSnapshot.ConnectRun]
-    ) throws(Failure) -> [ClusterSnapshot.ConnectRun] {
+        _ query: () throws(Failure) -> [ConnectRun]
+    ) throws(Failure) -> [ConnectRun] {
         let first = try query()
         guard first.contains(where: \.isUnassigned) else { return first }
         Clocks.pause(milliseconds: interval)
@@ -174,14 +175,15 @@ struct ConnectQueries {
         guard case .success(let reply) = get([url + "/health"])[0], reply.status != 200,
             let message = (try? JSONValue(parsing: reply.body))?["message"]?.string
         else { return fallback }
-        return String(message.prefix { !$0.isNewline }.prefix(Self.maxErrorLength))
+        return String(message.prefix { !$0.isNewline }.prefix(ConnectRun.maxErrorLength))
     }
 
     /// Sends GET requests, and returns one result for each URL.
     private func get(_ urls: [String]) -> [Result<HTTPReply, HTTPFailure>] {
-        let results = session.each(urls) { url, _ -> Result<HTTPReply, HTTPFailure> in
+        let results = session.each(urls) { [tls] url, _ -> Result<HTTPReply, HTTPFailure> in
             do throws(HTTPFailure) {
                 var call = try HTTPCall("GET", url: url)
+                call.tls = tls
                 call.timeout = .seconds(10)
                 call.maxResponseBytes = Self.maxResponseBytes
                 return .success(try await call.send())
@@ -189,33 +191,6 @@ struct ConnectQueries {
         }
         let cancelled = HTTPFailure(.cancelled, "the request was cancelled")
         return results.count == urls.count ? results : urls.map { _ in .failure(cancelled) }
-    }
-
-    /// Parses the response to `GET /connectors?expand=status`.
-    static func runs(
-        in reply: HTTPReply, at url: String
-    ) throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
-        let body = try reply.successfulBody()
-        guard let connectors = (try? JSONValue(parsing: body))?.object else {
-            throw HTTPFailure(.invalidResponse, "the response is not that of a Connect worker")
-        }
-        return connectors.members.sorted { $0.name < $1.name }.flatMap {
-            connector -> [ClusterSnapshot.ConnectRun] in
-            let status = connector.value["status"]
-            let parts = [status?["connector"] ?? .null] + (status?["tasks"]?.array ?? [])
-            return parts.map { run($0, of: connector.name, task: $0["id"]?.integer, at: url) }
-        }
-    }
-
-    /// Parses one status, from the REST API or the status topic.
-    static func run(
-        _ status: JSONValue, of connector: String, task: Int?, at url: String
-    ) -> ClusterSnapshot.ConnectRun {
-        let line = status["trace"]?.string?.prefix { !$0.isNewline }.prefix(maxErrorLength)
-        return ClusterSnapshot.ConnectRun(
-            url: url, connector: connector, task: task,
-            state: status["state"]?.string ?? "UNASSIGNED", worker: status["worker_id"]?.string,
-            error: line.map { String($0) })
     }
 
     /// Returns the `host:port` of a URL, which is the ID of the worker that advertises it.

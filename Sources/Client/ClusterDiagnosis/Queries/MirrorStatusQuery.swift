@@ -23,7 +23,7 @@ struct MirrorStatusQuery: Sendable {
 
     /// Returns the flow's connectors and tasks, or nil if no process runs the flow, so that the
     /// statuses are out of date.
-    func runs(_ admin: Admin) async throws -> [ClusterSnapshot.ConnectRun]? {
+    func runs(_ admin: Admin) async throws -> [ConnectRun]? {
         guard let found = try await admin.describeGroups(exactIDs: [group])[group]?.get(),
             !found.members.isEmpty
         else { return nil }
@@ -62,12 +62,12 @@ struct MirrorStatusQuery: Sendable {
     }
 
     /// Parses the status of a connector or task. Returns nil for any other record.
-    static func run(key: String, value: [UInt8]) -> ClusterSnapshot.ConnectRun? {
+    static func run(key: String, value: [UInt8]) -> ConnectRun? {
         let match = key.wholeMatch(of: /status-connector-(.+)|status-task-(.+)-([0-9]+)/)
         guard let match, let connector = match.1 ?? match.2,
             let status = try? JSONValue(parsing: value)
         else { return nil }
-        return ConnectQueries.run(
+        return ConnectRun(
             status, of: String(connector), task: match.3.flatMap { Int($0) }, at: "")
     }
 }

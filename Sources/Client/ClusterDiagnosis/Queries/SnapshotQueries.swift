@@ -1,5 +1,6 @@
 import BlockingAdmin
 import KafkaConfig
+import KafkaTLS
 import MartletClient
 import NodeStatus
 
@@ -11,6 +12,8 @@ struct SnapshotQueries {
     /// HTTP addresses that override the brokers' configured listeners.
     let metrics: [Int32: BrokerAddress]
     let workers: ConnectWorkers
+    /// The context for `https` workers; `nil` trusts the system's certificate authorities.
+    let workerTLS: ClientTLS?
     /// Whether the connection is encrypted.
     let usesTLS: Bool
     /// The delay between the two readings of the cluster's state that show a trend, in
@@ -40,13 +43,16 @@ struct SnapshotQueries {
         recordHiddenTopics(snapshot)
         snapshot.ages = ages(snapshot)
         addTiers(to: &snapshot)
+        addDamage(to: &snapshot)
         snapshot.links = links(snapshot)
         snapshot.tables = tables(snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
         measureRemoteReads(&snapshot.brokers, waiting)
-        snapshot.connect = ConnectQueries(session: session, workers: workers, interval: interval)
-            .state(snapshot)
+        snapshot.connect = ConnectQueries(
+            session: session, workers: workers, tls: workerTLS, interval: interval
+        )
+        .state(snapshot)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
             .certificates(snapshot)
         snapshot.gaps = session.gaps
@@ -177,6 +183,20 @@ struct SnapshotQueries {
             session.recordGap(.settings, "the recovery point at broker \(broker)", error)
         }
         snapshot.recoveryPoint = point?.status
+    }
+
+    /// Adds the scrubber's status of each broker whose settings this user may read.
+    private func addDamage(to snapshot: inout ClusterSnapshot) {
+        let ids = snapshot.reachableBrokers.filter { !$0.settings.isEmpty }.map { BrokerID($0.id) }
+        guard let found = session.call(.settings, "", { await $0.scrubStatus(of: ids) }) else {
+            return
+        }
+        for (broker, error) in found.errors.sorted(by: { $0.key < $1.key }) {
+            session.recordGap(.settings, "broker \(broker)", error)
+        }
+        for index in snapshot.brokers.indices {
+            snapshot.brokers[index].scrub = found.statuses[BrokerID(snapshot.brokers[index].id)]
+        }
     }
 
     /// Returns the links. A cluster without any receives no request for them.
