@@ -66,6 +66,5 @@ def test_the_console_stays_under_its_prefix_and_previews_payloads(user, node):
     page.reload()
     expect(value).to_have_text(chosen)
     expect(page.get_by_role("banner")).to_contain_text("Read-only")
-    user.button("Produce")
-    expect(page.get_by_role("dialog")).to_contain_text("read-only")
+    expect(page.get_by_role("button", name="Produce a record")).to_be_disabled()
     assert [url for url in requested if not url.startswith(f"{node.url}/team/kafka")] == []

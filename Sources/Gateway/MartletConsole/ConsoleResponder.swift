@@ -26,30 +26,34 @@ package final class ConsoleResponder: HTTPResponder {
 
     /// - Parameters:
     ///   - settings: the cluster's address and the user's credentials.
-    ///   - connect: `http://host:port` of a Connect worker; nil disables connectors.
+    ///   - connect: the URL of a Connect worker; nil disables connectors.
+    ///   - connectTLS: the stores for an `https` worker; nil trusts the system's authorities.
     ///   - schemas: the schema registry; if nil, data with a schema is shown as bytes.
     ///   - hosts: the allowed host names besides `localhost` and IP addresses; nil allows any. Set
     ///     this for a loopback listener: another site could resolve its own name to it (DNS
     ///     rebinding), and its page would pass as the console's.
     ///   - prefix: the path before `/console` in links. The server removes it from requests.
-    ///   - isReadOnly: whether the page offers no changes. The server has to reject them.
+    ///   - isReadOnly: whether the console hides secrets and offers no changes. The server has to
+    ///     reject the changes.
     ///   - isAuthenticated: returns false once Kafka rejects the credentials of `settings`.
     /// - Throws: `invalidSetting`. An unreachable cluster is reported on the page instead.
     package init(
-        _ settings: NetworkSettings, connect: String? = nil, schemas: SchemaSource? = nil,
+        _ settings: NetworkSettings, connect: String? = nil, connectTLS: TLSSettings? = nil,
+        schemas: SchemaSource? = nil,
         hosts: Set<String>? = nil, prefix: String = "", isReadOnly: Bool = false,
         isAuthenticated: @escaping @Sendable () async -> Bool = { true },
         logger: Logger
     ) throws(ClientError) {
         var worker: ConnectClient?
-        if let connect { worker = try ConnectClient(connect) }
+        if let connect { worker = try ConnectClient(connect, tls: connectTLS) }
         clients = try ClusterClients(settings, log: logger)
         requestGuard = RequestGuard(hosts: hosts)
         pages = PageFiles(token: requestGuard.token, prefix: prefix, isReadOnly: isReadOnly)
         self.prefix = prefix
         log = logger
         let api = ConsoleAPI(
-            clients, connect: worker, schemas: schemas, isAuthenticated: isAuthenticated,
+            clients, connect: worker, schemas: schemas, isReadOnly: isReadOnly,
+            isAuthenticated: isAuthenticated,
             log: logger)
         rebalance = api.rebalance
         sampler = api.sampler

@@ -46,7 +46,7 @@ public final class Gateway: Sendable {
         self.api = api
         self.parts = parts
         catalog = CatalogService(api)
-        let responder = GatewayResponder(settings, prefix, parts, catalog, api, log)
+        let responder = try GatewayResponder(settings, prefix, parts, catalog, api, log)
         let tls = settings.tls.map { tls in { @Sendable in tls.context(log) } }
         listener = try HTTPListener(
             socket: socket, threads: System.coreCount, tls: tls, responder, logger: log

@@ -93,6 +93,7 @@ final class GatewayPart: Sendable {
         } _: { login in
             try ConsoleResponder(
                 try access.network(for: login), connect: settings.connect,
+                connectTLS: settings.connect?.hasPrefix("https:") == true ? try access.tls() : nil,
                 schemas: schemaSource(for: login, api),
                 hosts: settings.address.address.isLoopback ? [] : nil,
                 prefix: settings.pathPrefix, isReadOnly: settings.isReadOnly,

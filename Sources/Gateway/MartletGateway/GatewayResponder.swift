@@ -12,12 +12,14 @@ final class GatewayResponder: HTTPResponder {
     private let parts: [GatewayPart]
     private let catalog: CatalogService
     private let api: RESTService
+    private let readiness: Readiness
     private let log: Logger
 
     init(
         _ settings: GatewaySettings, _ prefix: PathPrefix, _ parts: [GatewayPart],
         _ catalog: CatalogService, _ api: RESTService, _ log: Logger
-    ) {
+    ) throws {
+        readiness = try Readiness(api)
         self.prefix = prefix
         rules = OriginRules(
             allowed: settings.allowedOrigins, isLocal: settings.address.address.isLoopback)
@@ -45,6 +47,8 @@ final class GatewayResponder: HTTPResponder {
                 response = rejection
             } else if request.method == .options {
                 response = try preflight(request)
+            } else if request.method == .get, request.uri.path == Readiness.path {
+                response = try await readiness.respond().response
             } else if let part = part(for: request) {
                 response = try await forward(part, request, context)
             } else {

@@ -18,7 +18,8 @@ public struct GatewaySettings: Sendable {
     /// The path under which a reverse proxy exposes the gateway, such as `/kafka`. Links contain
     /// it, and requests are served with and without it.
     public var pathPrefix = ""
-    /// `http://host:port` of a Connect worker, whose connectors the console shows.
+    /// The URL of a Connect worker, whose connectors the console shows. An `https` connection uses
+    /// the `ssl.*` keys of `properties`.
     public var connect: String?
     /// The program name and version shown in the OpenAPI document.
     public var version = "martlet"

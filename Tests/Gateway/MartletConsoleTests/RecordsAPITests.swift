@@ -187,7 +187,7 @@ import Testing
             let follower = RecordFollower(
                 clients: clients, starts: [TopicPartition(topic: "birds", partition: 0): 0],
                 filter: try RecordFilter("key=wanted"),
-                formats: RecordFormats("birds", key: .raw, value: .raw, nil))
+                formats: RecordFormats("birds", key: .raw, value: .raw, nil, hidesSecrets: false))
             let found = Mutex<[JSONObject]>([])
             let run = Task {
                 try await follower.run { event in

@@ -1,7 +1,7 @@
-import { h, button, field, select } from './dom.js';
+import { h, field, select } from './dom.js';
 import { get, post } from './api.js';
 import { list } from './list.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { command } from './commands.js';
 import { empty } from './layout.js';
 import { tabs } from './tabs.js';
@@ -54,7 +54,7 @@ export async function access(page) {
 
 /** The ACLs of the cluster, or those that apply to one topic. */
 export function rules(page, topic) {
-    const add = (kind) => button('Add an ACL', () => addRule(table, topic), { class: kind });
+    const add = (kind) => changeButton('Add an ACL', () => addRule(table, topic), { class: kind });
     const table = list(page, {
         name: 'ACLs',
         sort: 'principal',
@@ -84,7 +84,7 @@ export function rules(page, topic) {
                 title: 'Actions',
                 number: true,
                 cell: (row) =>
-                    button('Delete', () => removeRule(row, table), {
+                    changeButton('Delete', () => removeRule(row, table), {
                         class: 'quiet',
                         'aria-label': `Delete the ACL of ${row.principal} on ${row.name}`,
                     }),
@@ -228,12 +228,12 @@ function users(page) {
                 title: 'Actions',
                 number: true,
                 cell: (row) => [
-                    button('New password', () => setPassword(table, row.name), {
+                    changeButton('New password', () => setPassword(table, row.name), {
                         class: 'quiet',
                         'aria-label': `New password for ${row.name}`,
                     }),
                     row.mechanisms.map(({ name }) =>
-                        button(
+                        changeButton(
                             `Delete ${name.slice(-7)}`,
                             () => removeUser(table, row.name, name),
                             { class: 'quiet', 'aria-label': `Delete ${name} of ${row.name}` },
@@ -251,7 +251,7 @@ function users(page) {
     });
     return {
         element: table.element,
-        action: button('Add a user', () => setPassword(table, ''), { class: 'primary' }),
+        action: changeButton('Add a user', () => setPassword(table, ''), { class: 'primary' }),
     };
 }
 

@@ -1,7 +1,7 @@
-import { h, fill, button, failure, loading } from './dom.js';
+import { h, fill, failure, loading } from './dom.js';
 import { get, post } from './api.js';
 import { list, paged } from './list.js';
-import { change } from './change.js';
+import { change, changeButton, previewButton } from './change.js';
 import { command } from './commands.js';
 import { configs } from './configs.js';
 import { plan } from './topic.js';
@@ -49,7 +49,7 @@ export async function brokers(page) {
             {
                 title: 'Actions',
                 cell: (row) =>
-                    button('Cancel', () => cancel(row, moves), {
+                    changeButton('Cancel', () => cancel(row, moves), {
                         class: 'quiet',
                         'aria-label': `Cancel the reassignment of ${row.topic} ${row.partition}`,
                     }),
@@ -66,7 +66,7 @@ export async function brokers(page) {
             h(
                 'div',
                 { class: 'actions' },
-                button('Rebalance', () => rebalance(() => [run.refresh(), moves.refresh()])),
+                previewButton('Rebalance', 'Preview a rebalance', () => rebalance(() => [run.refresh(), moves.refresh()])),
                 h(
                     'a',
                     { class: 'button', href: at('brokers', 'default') },

@@ -4,6 +4,28 @@ import { isReadOnly } from './api.js';
 let lastID = 0;
 
 /**
+ * A button that starts a change. A read-only console disables it.
+ * @param {string} text
+ * @param {() => unknown} onclick
+ * @param {Record<string, unknown>} [properties]
+ */
+export const changeButton = (text, onclick, properties) =>
+    button(text, onclick, {
+        ...properties,
+        ...(isReadOnly && { disabled: true, title: 'This console is read-only' }),
+    });
+
+/**
+ * A button that opens a change with a preview. A read-only console offers only the preview.
+ * @param {string} text
+ * @param {string} previewText
+ * @param {() => unknown} onclick
+ * @param {Record<string, unknown>} [properties]
+ */
+export const previewButton = (text, previewText, onclick, properties) =>
+    isReadOnly ? button(previewText, onclick) : button(text, onclick, properties);
+
+/**
  * A dialog that changes something, with the command that does the same.
  *
  * - `fields`: what is asked for; any event in it brings the command up to date.

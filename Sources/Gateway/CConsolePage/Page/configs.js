@@ -1,6 +1,6 @@
-import { h, fill, button, field, prose } from './dom.js';
+import { h, fill, field, prose } from './dom.js';
 import { get, post } from './api.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { command, setting } from './commands.js';
 import { fromUnits, inUnits, unitExamples } from './units.js';
 import { count } from './format.js';
@@ -102,7 +102,7 @@ export async function configs(page, kind, name) {
                 'td',
                 null,
                 !row.isReadOnly &&
-                    button('Change', () => edit(row), {
+                    changeButton('Change', () => edit(row), {
                         class: 'quiet',
                         'aria-label': `Change ${row.name}`,
                     }),

@@ -1,7 +1,7 @@
-import { h, button } from './dom.js';
+import { h } from './dom.js';
 import { get, post, remove } from './api.js';
 import { list } from './list.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { connectCommand } from './commands.js';
 import { at, go } from './router.js';
 import { configure } from './connectorform.js';
@@ -20,7 +20,7 @@ const overall = (name, failed, tasks) =>
 export async function connectors(page) {
     page.title('Connectors');
     const create = () => configure(null, (name) => go(at('connectors', name)));
-    const add = button('Add a connector', create, { class: 'primary', hidden: true });
+    const add = changeButton('Add a connector', create, { class: 'primary', hidden: true });
     const table = list(page, {
         name: 'connectors',
         sort: 'name',
@@ -47,7 +47,7 @@ export async function connectors(page) {
                 'connectors',
                 'No connectors yet.',
                 'A source copies data from another system into a topic, and a sink copies a topic out.',
-                button('Add a connector', create, { class: 'primary' }),
+                changeButton('Add a connector', create, { class: 'primary' }),
             ),
     });
     page.show(h('div', { class: 'head' }, h('h1', null, 'Connectors'), add), table.element);
@@ -66,7 +66,7 @@ export async function connector(page) {
         if (!isBusy && JSON.stringify(now) !== JSON.stringify(found)) page.again();
     });
     const act = (action, text, path, method) =>
-        button(text, () =>
+        changeButton(text, () =>
             change({
                 title: `${text} ${name}`,
                 action: text,
@@ -102,7 +102,7 @@ export async function connector(page) {
                 found.connector.state === 'RUNNING'
                     ? act('pause', 'Pause', 'pause', 'PUT')
                     : act('resume', 'Resume', 'resume', 'PUT'),
-                button('Delete connector', () => drop(name), { class: 'danger' }),
+                changeButton('Delete connector', () => drop(name), { class: 'danger' }),
             ),
         ),
         found.connector.trace &&
@@ -146,7 +146,7 @@ export async function connector(page) {
             'div',
             { class: 'head' },
             h('h2', null, 'Configuration'),
-            button('Change', () => configure({ ...found.config, name }, page.again)),
+            changeButton('Change', () => configure({ ...found.config, name }, page.again)),
         ),
         h(
             'div',

@@ -41,7 +41,7 @@ function item(finding) {
     const badge = `badge ${finding.severity === 'critical' ? 'bad' : 'warn'}`;
     return h(
         'li',
-        null,
+        { class: finding.severity },
         h('h3', null, link(finding.subject), h('span', { class: badge }, finding.check)),
         h('p', null, sentence(finding.cause)),
         h(
@@ -60,7 +60,9 @@ function item(finding) {
 }
 
 /** @param {Report} report */
-function content({ total, findings, notChecked }) {
+function content({ total, findings: all, notChecked }) {
+    const rank = (/** @type {Finding} */ one) => Number(one.severity === 'critical');
+    const findings = [...all].sort((a, b) => rank(b) - rank(a));
     const list = h('ul', { class: 'findings' }, findings.slice(0, shown).map(item));
     const more = button(`Show ${count(findings.length - shown)} more`, () => {
         list.append(...findings.slice(shown).map(item));

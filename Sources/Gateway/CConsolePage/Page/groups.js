@@ -1,7 +1,7 @@
-import { h, fill, button, select } from './dom.js';
+import { h, fill, select } from './dom.js';
 import { get, remove } from './api.js';
 import { list } from './list.js';
-import { change } from './change.js';
+import { change, changeButton, previewButton } from './change.js';
 import { command, groupTool } from './commands.js';
 import { configs } from './configs.js';
 import { queue } from './queue.js';
@@ -124,8 +124,8 @@ export async function group(page) {
             h(
                 'div',
                 { class: 'actions' },
-                button('Reset offsets', () => reset(found, page.again), { class: 'primary' }),
-                button('Delete group', () => drop(found), { class: 'danger' }),
+                previewButton('Reset offsets', 'Preview a reset', () => reset(found, page.again), { class: 'primary' }),
+                changeButton('Delete group', () => drop(found), { class: 'danger' }),
             ),
         ),
         tabs(

@@ -9,7 +9,7 @@ import { count, counted, duration } from './format.js';
 
 /**
  * @typedef {{name: string, state: string, lagRecords: number | null, lagMs: number | null}} Copy
- * @typedef {Copy & {partitionCount: number, stoppedPartitions: number}} Topic
+ * @typedef {Copy & {shownState: string, partitionCount: number, stoppedPartitions: number}} Topic
  * @typedef {{kind: string, subject: string, message: string, item?: string}} Finding
  * @typedef {{outcome: string | null, failedOver: string[], lateWrites: Finding[]}} Records
  * @typedef {Records & {leftBehind: Finding[], leftBehindUnlisted: number}} Verdict
@@ -20,13 +20,13 @@ import { count, counted, duration } from './format.js';
 const shown = 50;
 
 /** @type {Record<string, string>} */
-const kinds = { copying: 'good', stopped: 'bad', failing: 'bad', paused: 'warn' };
+export const kinds = { copying: 'good', stopped: 'bad', failing: 'bad', paused: 'warn' };
 
 /** @type {Record<string, string>} */
 const outcomes = { clean: 'good', incomplete: 'bad', unrecorded: 'warn' };
 
-/** @param {Copy} copy */
-const state = (copy) => h('span', { class: `badge ${kinds[copy.state] ?? ''}` }, copy.state);
+/** @param {string} name */
+const state = (name) => h('span', { class: `badge ${kinds[name] ?? ''}` }, name);
 
 /** @param {Topic} a @param {Topic} b */
 const worstFirst = (a, b) =>
@@ -35,7 +35,7 @@ const worstFirst = (a, b) =>
 /** @type {[string, (topic: Topic) => unknown, string?][]} */
 const columns = [
     ['Topic', (topic) => h('a', { href: at('topics', topic.name) }, topic.name), 'wide'],
-    ['State', state],
+    ['State', (topic) => state(topic.shownState)],
     ['Partitions', (topic) => count(topic.partitionCount), 'number rank2'],
     ['Stopped', (topic) => count(topic.stoppedPartitions), 'number rank2'],
     ['Lag', (topic) => count(topic.lagRecords), 'number'],
@@ -78,7 +78,7 @@ function panel(link) {
     return h(
         'section',
         { class: 'panel', 'aria-label': link.name },
-        h('h2', null, link.name, ' ', state(link)),
+        h('h2', null, link.name, ' ', state(link.state)),
         h('p', null, `${counted(link.topics.length, 'topic')} from ${link.source}${part}.`),
         outcome(link.verdict),
         link.findings

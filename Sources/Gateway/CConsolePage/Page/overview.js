@@ -1,7 +1,8 @@
 // The first page: the cluster's health, its traffic, and what needs attention.
 
-import { h, button } from './dom.js';
+import { h } from './dom.js';
 import { get } from './api.js';
+import { changeButton } from './change.js';
 import { findings } from './findings.js';
 import { empty, icon, section, table } from './layout.js';
 import { at } from './router.js';
@@ -102,7 +103,7 @@ async function health(signal, report) {
         'topics',
         'The cluster has no topics yet.',
         [advice, h('code', null, cluster.bootstrap), '.'],
-        button('Create a topic', create, { class: 'primary' }),
+        changeButton('Create a topic', create, { class: 'primary' }),
     );
     return h(
         'div',

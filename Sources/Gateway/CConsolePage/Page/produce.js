@@ -1,6 +1,6 @@
 import { h, field, notify, sentence } from './dom.js';
 import { get, post } from './api.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { clusterID, command, gatewayCommand, quote } from './commands.js';
 import { base64Of } from './content.js';
 import { headerLines, parseHeaders } from './headers.js';
@@ -121,3 +121,16 @@ function line(topic, { key, value, headers, partition }) {
         )
     );
 }
+
+/** The visited topics that a link copies, which reject records. */
+const copies = new Set();
+
+/** Records whether a link copies a topic. */
+export function setCopy(topic, isCopy) {
+    if (isCopy) copies.add(topic);
+    else copies.delete(topic);
+}
+
+/** A button that produces to a topic; null if a link copies that topic. */
+export const produceButton = (topic, text, onclick, properties) =>
+    copies.has(topic) ? null : changeButton(text, onclick, properties);

@@ -1,8 +1,8 @@
 // The state of a share group's records.
 
-import { h, fill, button, field, sentence } from './dom.js';
-import { get, post } from './api.js';
-import { change } from './change.js';
+import { h, fill, field, sentence } from './dom.js';
+import { get, post, isReadOnly } from './api.js';
+import { change, changeButton } from './change.js';
 import { command } from './commands.js';
 import { list } from './list.js';
 import { at } from './router.js';
@@ -212,7 +212,7 @@ function redrive(group, then) {
 export function queue(page) {
     const totals = h('div', { class: 'queue' });
     const report = h('p', { role: 'status' });
-    const redriving = button(
+    const redriving = changeButton(
         'Redrive dead letters',
         () => redrive(page.name, (text) => fill(report, text)),
         { disabled: true },
@@ -232,7 +232,7 @@ export function queue(page) {
             const response = await get(['groups', page.name, 'queue'], query, signal);
             proposed =
                 response.blocked[0] ?? response.rows.find((/** @type {Row} */ row) => row.lag);
-            redriving.disabled = !response.deadLetters?.topic;
+            redriving.disabled = isReadOnly || !response.deadLetters?.topic;
             // Keeping unchanged content keeps the keyboard focus.
             const next = h('div', { class: 'queue' }, summary(response));
             if (!next.isEqualNode(totals)) fill(totals, [...next.childNodes]);
@@ -244,8 +244,8 @@ export function queue(page) {
     const actions = h(
         'div',
         { class: 'actions' },
-        button('Retry a record', () => changeRecord('retry', page.name, proposed, table.refresh)),
-        button('Skip a record', () => changeRecord('skip', page.name, proposed, table.refresh)),
+        changeButton('Retry a record', () => changeRecord('retry', page.name, proposed, table.refresh)),
+        changeButton('Skip a record', () => changeRecord('skip', page.name, proposed, table.refresh)),
         redriving,
     );
     const header = h('div', { class: 'queue' }, totals, actions, report);

@@ -1,6 +1,6 @@
-import { h, fill, button, failure, field, loading, sentence } from './dom.js';
+import { h, fill, failure, field, loading, sentence } from './dom.js';
 import { get, post, remove } from './api.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { command } from './commands.js';
 import { debounced, paged } from './list.js';
 import { bytes, count, counted } from './format.js';
@@ -120,7 +120,7 @@ export function rebalanceProgress(page) {
     const bar = h('progress', { 'aria-label': 'Progress of the rebalance' });
     const text = h('span', { role: 'status' });
     const problem = h('div');
-    const stop = button('Stop', () => attempt(() => remove(['rebalance'])).then(refresh), {
+    const stop = changeButton('Stop', () => attempt(() => remove(['rebalance'])).then(refresh), {
         class: 'quiet',
         'aria-label': 'Stop the rebalance',
     });

@@ -1,6 +1,6 @@
 import { h, fill, button, copyButton, failure, field, select } from './dom.js';
 import { get } from './api.js';
-import { produce } from './produce.js';
+import { produce, produceButton } from './produce.js';
 import { isCut, lacksBytes, textOf } from './content.js';
 import { coloured, isJSON, tree } from './tree.js';
 import { at } from './router.js';
@@ -181,7 +181,7 @@ function details(topic, record, form) {
     return fill(
         holder,
         parts(topic, record, form, [
-            button('Produce again', whole(again), { class: 'quiet' }),
+            produceButton(topic, 'Produce again', whole(again), { class: 'quiet' }),
             isCut(record) &&
                 button(
                     'Load all bytes',

@@ -2,7 +2,7 @@ import { h, fill, button, failure, field, loading, select } from './dom.js';
 import { address, post } from './api.js';
 import { exportRecords } from './export.js';
 import { empty } from './layout.js';
-import { produce } from './produce.js';
+import { produce, produceButton } from './produce.js';
 import { RecordTable, forms } from './record.js';
 import { count, counted, time } from './format.js';
 
@@ -274,8 +274,9 @@ class RecordSearch {
                     : empty(
                           'topics',
                           'No records found.',
-                          'Produce one here, or select Follow live to wait for a producer.',
-                          button(
+                          'Select Follow live to wait for new ones.',
+                          produceButton(
+                              this.#topic,
                               'Produce a record',
                               () => produce(this.#topic, null, () => this.refresh()),
                               { class: 'primary' },

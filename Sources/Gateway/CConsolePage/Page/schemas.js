@@ -1,7 +1,8 @@
 // The list of the registry's subjects.
 
-import { h, button } from './dom.js';
+import { h } from './dom.js';
 import { get, prefix } from './api.js';
+import { changeButton } from './change.js';
 import { empty } from './layout.js';
 import { list } from './list.js';
 import { languages, register, setLevel } from './register.js';
@@ -42,8 +43,8 @@ const columns = [
 export async function schemas(page) {
     page.title('Schemas');
     let level = 'BACKWARD';
-    const add = () => button('Register a schema', () => register(), { class: 'primary' });
-    const global = button('Global compatibility', () => setLevel(null, level, page.again));
+    const add = () => changeButton('Register a schema', () => register(), { class: 'primary' });
+    const global = changeButton('Global compatibility', () => setLevel(null, level, page.again));
     const subjects = list(page, {
         name: 'subjects',
         sort: 'subject',

@@ -1,7 +1,8 @@
 // One subject: its versions, the differences between them, and their references.
 
-import { h, button, copyButton, field, select } from './dom.js';
+import { h, copyButton, field, select } from './dom.js';
 import { get } from './api.js';
+import { changeButton, previewButton } from './change.js';
 import { diff } from './diff.js';
 import { table } from './layout.js';
 import { deleteSchema, indented, languages, levels, register, setLevel } from './register.js';
@@ -75,7 +76,7 @@ function definition(page, subject, version) {
             versionField(page, subject, ['Version', 'version', version.version]),
             h('p', { class: 'summary' }, `Schema ID ${version.id}`),
             copyButton(text),
-            button('Delete this version', drop, { class: 'quiet danger' }),
+            changeButton('Delete this version', drop, { class: 'quiet danger' }),
         ),
         h(
             'pre',
@@ -194,11 +195,11 @@ export async function subject(page) {
     const actions = h(
         'div',
         { class: 'actions' },
-        button('New version', () => register(name, latest), { class: 'primary' }),
-        button('Change compatibility', () =>
+        previewButton('New version', 'Check a new version', () => register(name, latest), { class: 'primary' }),
+        changeButton('Change compatibility', () =>
             setLevel(name, found.isOwnLevel ? found.level : '', page.again),
         ),
-        button('Delete subject', () => deleteSchema(name, null, () => go(at('schemas'))), {
+        changeButton('Delete subject', () => deleteSchema(name, null, () => go(at('schemas'))), {
             class: 'danger',
         }),
     );

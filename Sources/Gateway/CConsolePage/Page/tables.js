@@ -23,7 +23,7 @@ import { count, duration } from './format.js';
 const shown = 200;
 
 /** @type {Record<string, string>} */
-const kinds = { running: 'good', stopped: 'bad', failing: 'bad', silent: 'bad' };
+export const kinds = { running: 'good', stopped: 'bad', failing: 'bad', silent: 'bad' };
 
 /** @param {Table} row */
 const isBad = (row) => kinds[row.state] === 'bad';

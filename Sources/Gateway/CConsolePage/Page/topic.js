@@ -1,7 +1,7 @@
-import { h, fill, button, field } from './dom.js';
+import { h, fill, field, sentence } from './dom.js';
 import { get, post, remove } from './api.js';
 import { list } from './list.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { command } from './commands.js';
 import { configs } from './configs.js';
 import { rules } from './access.js';
@@ -9,7 +9,7 @@ import { consumers } from './consumers.js';
 import { traffic } from './traffic.js';
 import { records } from './records.js';
 import { oneRecord } from './record.js';
-import { produce } from './produce.js';
+import { produce, produceButton, setCopy } from './produce.js';
 import { health } from './topics.js';
 import { tabs } from './tabs.js';
 import { at, go } from './router.js';
@@ -45,10 +45,17 @@ export async function topic(page) {
             subjects,
         );
     const found = await get(['topics', name], {}, page.signal);
+    const notes = h('div', { class: 'notes' }, explanations(found));
+    setCopy(name, Boolean(found.link));
     show(found);
     page.every(5000, async () => {
         try {
-            show(await get(['topics', name], {}, page.signal));
+            const now = await get(['topics', name], {}, page.signal);
+            show(now);
+            const next = h('div', { class: 'notes' }, explanations(now));
+            if (!next.isEqualNode(notes)) fill(notes, [...next.childNodes]);
+            const isBusy = document.querySelector('dialog[open]');
+            if (!isBusy && Boolean(now.link) !== Boolean(found.link)) page.again();
         } catch {
             /* The next look tells. */
         }
@@ -77,13 +84,17 @@ export async function topic(page) {
             h(
                 'div',
                 { class: 'actions' },
-                button('Produce a record', () => produce(name, null, () => page.produced?.()), {
-                    class: 'primary',
-                }),
-                button('Delete records', () => truncate(found)),
-                button('Delete topic', () => drop(name), { class: 'danger' }),
+                produceButton(
+                    name,
+                    'Produce a record',
+                    () => produce(name, null, () => page.produced?.()),
+                    { class: 'primary' },
+                ),
+                changeButton('Delete records', () => truncate(found)),
+                changeButton('Delete topic', () => drop(name), { class: 'danger' }),
             ),
         ),
+        notes,
         tabs('Topic', part, [
             ['records', 'Records', at('topics', name)],
             ['charts', 'Charts', at('topics', name, 'charts')],
@@ -94,6 +105,23 @@ export async function topic(page) {
         ]),
         await parts[part](),
     );
+}
+
+/** Explains a topic's damage, link and table, and links to the pages with the details. */
+function explanations({ damaged, differing, link, table, unchecked }) {
+    const note = (text, section, title, kind) =>
+        h('p', { class: kind }, text, ' See ', h('a', { href: at(section) }, title), '.');
+    const damage = `A replica of ${counted(damaged, 'partition')} is damaged, so records may be unreadable.`;
+    const difference = `The replicas of ${counted(differing, 'partition')} have different records.`;
+    const copy = `The link ${link?.name} copies this topic, so it is read-only until it is promoted.`;
+    const rows = `Its records are written to ${table?.name ? `the table ${table.name}` : 'a table'}.`;
+    return [
+        damaged > 0 && note(damage, 'brokers', 'Brokers', 'hint failed'),
+        differing > 0 && note(difference, 'brokers', 'Brokers', 'hint failed'),
+        link && note(copy, 'links', 'Links', 'hint'),
+        table && note(rows, 'tables', 'Tables', 'hint'),
+        unchecked.map((text) => h('p', { class: 'hint' }, sentence(`Not checked: ${text}`))),
+    ];
 }
 
 function partitions(page, found) {
@@ -148,7 +176,7 @@ function partitions(page, found) {
                 title: 'Actions',
                 number: true,
                 cell: (row) =>
-                    button('Reassign', () => move(name, row), {
+                    changeButton('Reassign', () => move(name, row), {
                         class: 'quiet',
                         'aria-label': `Reassign partition ${row.partition}`,
                     }),
@@ -156,8 +184,8 @@ function partitions(page, found) {
         ],
         empty: () => h('p', null, 'The topic has no partitions.'),
         tools: [
-            button('Add partitions', () => grow(found, table)),
-            button('Elect preferred leaders', () => elect(found, table)),
+            changeButton('Add partitions', () => grow(found, table)),
+            changeButton('Elect preferred leaders', () => elect(found, table)),
         ],
     });
     return table.element;

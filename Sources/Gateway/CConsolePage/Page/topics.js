@@ -1,9 +1,11 @@
-import { h, fill, button, field, prose, select, sentence } from './dom.js';
+import { h, fill, field, prose, select, sentence } from './dom.js';
 import { get, post } from './api.js';
 import { list } from './list.js';
-import { change } from './change.js';
+import { change, changeButton } from './change.js';
 import { command } from './commands.js';
 import { empty } from './layout.js';
+import { kinds as linkKinds } from './links.js';
+import { kinds as tableKinds } from './tables.js';
 import { fromUnits } from './units.js';
 import { at, go } from './router.js';
 import { count, counted, rate, sizes } from './format.js';
@@ -60,7 +62,7 @@ export async function topics(page) {
                 'topics',
                 'No topics that you are authorized to describe.',
                 'A topic holds the records that producers write and consumers read.',
-                button('Create a topic', create, { class: 'primary' }),
+                changeButton('Create a topic', create, { class: 'primary' }),
             ),
         tools: [h('label', { class: 'check' }, internal, 'Internal topics', hidden)],
     });
@@ -69,16 +71,28 @@ export async function topics(page) {
             'div',
             { class: 'head' },
             h('h1', null, 'Topics'),
-            button('Create a topic', create, { class: 'primary' }),
+            changeButton('Create a topic', create, { class: 'primary' }),
         ),
         table.element,
     );
 }
 
-/** What is wrong with a topic's partitions, as badges. */
+/** The badge of a link's or a table's topic. It has the state unless that is the normal one. */
+function role(name, state, kinds) {
+    const kind = kinds[state] ?? '';
+    return kind === 'good'
+        ? h('span', { class: 'badge' }, name)
+        : h('span', { class: `badge ${kind}` }, `${name}: ${state}`);
+}
+
+/** What is special about a topic, or wrong with its partitions, as badges. */
 export function health(row) {
     return [
         row.isInternal && h('span', { class: 'badge' }, 'internal'),
+        row.damaged > 0 && h('span', { class: 'badge bad' }, 'damaged'),
+        row.differing > 0 && h('span', { class: 'badge bad' }, 'replicas differ'),
+        row.link && role('linked', row.link.state, linkKinds),
+        row.table && role('table', row.table.state, tableKinds),
         row.problem && h('span', { class: 'badge warn', title: row.problem }, 'offsets unknown'),
         row.withoutLeader > 0 &&
             h(

@@ -6,7 +6,7 @@ import MartletClient
 /// Routes for topic, broker and group configs, including the documentation of each key.
 extension ConsoleAPI {
     func addConfigRoutes(to api: RouterGroup<BasicRequestContext>) {
-        api.json(.get, "configs/:kind/:name") { try await configs($0) }
+        api.json(.get, "configs/:kind/:name") { shown(try await configs($0)) }
         api.json(.post, "configs/:kind/:name") { try await changeConfigs($0) }
         api.json(.get, "topic-keys") { _ in
             .object([

@@ -1,16 +1,12 @@
 import Hummingbird
 import KafkaText
+import RESTCore
 
 /// Routes for connectors and their tasks. They require a configured Connect worker.
 extension ConsoleAPI {
     func addConnectorRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "connectors") { try await connectors($0) }
-        api.json(.get, "connectors/:name") { call in
-            let path = Self.path(call)
-            var connector = try await worker().call("GET", path + "/status").object ?? [:]
-            connector["config"] = try await worker().call("GET", path + "/config")
-            return .object(connector)
-        }
+        api.json(.get, "connectors/:name") { shown(try await connector($0)) }
         api.json(.post, "connectors") { call in
             let name = JSONValue.string(try call.body.text("name"))
             return try await worker().call(
@@ -52,6 +48,16 @@ extension ConsoleAPI {
 
     private static func path(_ call: ConsoleCall) -> String {
         "/connectors/\(PercentEncoding.encode(call.name("name")))"
+    }
+
+    /// Returns a connector's status and config.
+    private func connector(_ call: ConsoleCall) async throws -> JSONValue {
+        let path = Self.path(call)
+        var connector = try await worker().call("GET", path + "/status").object ?? [:]
+        let config = try await worker().call("GET", path + "/config")
+        let showsValues = isReadOnly ? try await worker().hidesPasswords() : true
+        connector["config"] = showsValues ? config : ConnectSecrets.hidden(config: config)
+        return .object(connector)
     }
 
     private func connectors(_ call: ConsoleCall) async throws -> JSONValue {

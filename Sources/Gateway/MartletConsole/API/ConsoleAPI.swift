@@ -4,11 +4,13 @@ import KafkaText
 import Logging
 import MartletClient
 import NodeStatus
+import RESTCore
 
 /// The console's backend API, under `/console/api`.
 struct ConsoleAPI: Sendable {
     let clients: ClusterClients
     let snapshots: ClusterSnapshotCache
+    let marks: TopicMarksCache
     let rebalance: RebalanceRun
     let sampler: TrafficSampler
     let doctor: DoctorRun
@@ -16,20 +18,25 @@ struct ConsoleAPI: Sendable {
     let connect: ConnectClient?
     /// The schema registry; nil if none is configured.
     let schemas: SchemaSource?
+    /// Whether the console is read-only, and so hides the secrets that the cluster would show.
+    let isReadOnly: Bool
 
     var admin: Admin { clients.admin }
 
     init(
         _ clients: ClusterClients, connect: ConnectClient?, schemas: SchemaSource?,
+        isReadOnly: Bool,
         isAuthenticated: @escaping @Sendable () async -> Bool, log: Logger
     ) {
         self.clients = clients
         self.connect = connect
         self.schemas = schemas
+        self.isReadOnly = isReadOnly
         snapshots = ClusterSnapshotCache(clients)
+        marks = TopicMarksCache(clients.bulkAdmin)
         rebalance = RebalanceRun(clients.admin, isAuthenticated: isAuthenticated)
         sampler = TrafficSampler(clients, snapshots, isAuthenticated: isAuthenticated, log: log)
-        doctor = DoctorRun(clients, worker: connect?.url)
+        doctor = DoctorRun(clients, worker: connect)
     }
 
     func addRoutes(to api: RouterGroup<BasicRequestContext>) {
@@ -45,6 +52,11 @@ struct ConsoleAPI: Sendable {
         addRebalanceRoutes(to: api)
         addAccessRoutes(to: api)
         addConnectorRoutes(to: api)
+    }
+
+    /// Returns a response with configs or error messages as this console shows it.
+    func shown(_ response: JSONValue) -> JSONValue {
+        isReadOnly ? URLPasswords.hidden(in: response) : response
     }
 
     /// Returns the cluster summary for the page header and the commands that the page displays.

@@ -8,13 +8,17 @@ import MartletClient
 extension ConsoleAPI {
     func addOverviewRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "history") { try await history($0) }
-        api.json(.get, "findings") { try await doctor.report(isFresh: $0.query["fresh"] == "true") }
+        api.json(.get, "findings") {
+            shown(try await doctor.report(isFresh: $0.query["fresh"] == "true"))
+        }
         api.json(.get, "health") { _ in await doctor.health() }
         api.json(.get, "tables") { _ in
-            ["tables": .array(try await admin.tables().map { $0.json(withPartitions: false) })]
+            shown([
+                "tables": .array(try await admin.tables().map { $0.json(withPartitions: false) })
+            ])
         }
         api.json(.get, "links") { _ in
-            ["links": .array(try await admin.links().map { $0.json(withPartitions: false) })]
+            shown(["links": .array(try await admin.links().map(\.consoleJSON))])
         }
     }
 

@@ -35,7 +35,8 @@ extension ConsoleAPI {
     ) async throws -> RecordFormats {
         RecordFormats(
             topic, key: try .init(key, "keyFormat"), value: try .init(value, "valueFormat"),
-            try await schemaCodecs(), preview: try RecordPreview(fields: fields ?? ""))
+            try await schemaCodecs(), preview: try RecordPreview(fields: fields ?? ""),
+            hidesSecrets: isReadOnly)
     }
 
     // MARK: Searching

@@ -34,7 +34,9 @@ extension ConsoleAPI {
     private func topics(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "name")
         let showsInternal = call.query["internal"] == "true"
-        let matching = try await snapshots.current().topics.filter { page.finds($0.name) }
+        let snapshot = try await snapshots.current()
+        let marks = await marks.current(snapshot)
+        let matching = snapshot.topics.filter { page.finds($0.name) }
         let found = matching.filter { showsInternal || !$0.isInternal }
         let rows = try page.cut(
             found,
@@ -45,13 +47,13 @@ extension ConsoleAPI {
                 "bytes": { ($0.bytes ?? -1) < ($1.bytes ?? -1) },
                 "rate": { ($0.rate ?? -1) < ($1.rate ?? -1) },
             ])
-        var body = page.responseBody(rows, of: found.count, Self.row)
+        var body = page.responseBody(rows, of: found.count) { .object(Self.row($0, marks)) }
         body["internal"] = .integer(matching.count(where: \.isInternal))
         return .object(body)
     }
 
-    private static func row(_ topic: ClusterSnapshot.Topic) -> JSONValue {
-        .object([
+    private static func row(_ topic: ClusterSnapshot.Topic, _ marks: TopicMarks) -> JSONObject {
+        var row: JSONObject = [
             "name": .string(topic.name), "isInternal": .boolean(topic.isInternal),
             "partitions": .integer(topic.partitions.count),
             "replicas": .integer(topic.partitions.map(\.replicas.count).max() ?? 0),
@@ -60,7 +62,9 @@ extension ConsoleAPI {
             "rate": topic.rate.map { .double($0) } ?? .null,
             "underReplicated": .integer(topic.underReplicated),
             "withoutLeader": .integer(topic.withoutLeader), "problem": .stringOrNull(topic.problem),
-        ])
+        ]
+        marks.add(of: topic.name, to: &row)
+        return row
     }
 
     /// Returns a topic. Throws `ConsoleError` 404 if the user cannot see it.
@@ -78,7 +82,9 @@ extension ConsoleAPI {
 
     private func topic(_ name: String) async throws -> JSONValue {
         let topic = try await known(name)
-        guard case .object(var row) = Self.row(topic) else { return .null }
+        let marks = await marks.current(try await snapshots.current())
+        var row = Self.row(topic, marks)
+        row["unchecked"] = .array(marks.unchecked.map { .string($0) })
         row["id"] = .string("\(topic.id)")
         return .object(row)
     }

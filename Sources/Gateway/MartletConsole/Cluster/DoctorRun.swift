@@ -3,6 +3,7 @@ import ClusterDiagnosis
 import Foundation
 import KafkaProtocol
 import KafkaSecurity
+import KafkaTLS
 import KafkaText
 import MartletClient
 
@@ -30,12 +31,12 @@ actor DoctorRun {
     }
 
     private let clients: ClusterClients
-    /// The URL of the console's Connect worker, if it has one.
-    private let worker: String?
+    /// The console's Connect worker, if it has one.
+    private let worker: ConnectClient?
     private var running: Task<JSONValue, any Error>?
     private var latest: Outcome?
 
-    init(_ clients: ClusterClients, worker: String?) {
+    init(_ clients: ClusterClients, worker: ConnectClient?) {
         self.clients = clients
         self.worker = worker
     }
@@ -71,7 +72,8 @@ actor DoctorRun {
             defer { running = nil }
             let start = ContinuousClock.now
             do {
-                let (json, status, headline) = try await Self.run(clients, await workers())
+                let (json, status, headline) = try await Self.run(
+                    clients, await workers(), worker?.tlsContext())
                 let report = Self.shortened(json, headline: headline)
                 remember(report, status: status, headline: headline, since: start)
                 return report
@@ -97,7 +99,7 @@ actor DoctorRun {
     /// Returns the workers that this user may see. As for the connectors' pages, an authenticated
     /// user needs ALTER on the cluster.
     private func workers() async throws -> ConnectWorkers {
-        guard let worker else { return .only([]) }
+        guard let worker = worker?.url else { return .only([]) }
         guard clients.settings.sasl != nil else { return .only([worker]) }
         let request = DescribeClusterRequest(includeClusterAuthorizedOperations: true)
         let response = try await clients.admin.send(request, to: .any, versions: 0...2).response
@@ -108,7 +110,7 @@ actor DoctorRun {
 
     /// The queries block, so they get a thread of their own.
     private static func run(
-        _ clients: ClusterClients, _ workers: ConnectWorkers
+        _ clients: ClusterClients, _ workers: ConnectWorkers, _ workerTLS: ClientTLS?
     ) async throws -> (json: JSONValue, status: String, headline: String) {
         let options = clients.isSecured ? " --command-config client.properties" : ""
         let connection = "--bootstrap-server \(Formatting.quoted(clients.bootstrap))\(options)"
@@ -118,7 +120,8 @@ actor DoctorRun {
                     with: Result {
                         let report = try DoctorReport(
                             of: AdminSession(clients.bulkAdmin), connection: connection,
-                            workers: workers, usesTLS: clients.settings.tls != nil,
+                            workers: workers, workerTLS: workerTLS,
+                            usesTLS: clients.settings.tls != nil,
                             interval: interval)
                         return (report.json, report.status, report.headline)
                     })

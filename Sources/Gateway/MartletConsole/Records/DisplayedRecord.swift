@@ -34,7 +34,9 @@ struct DisplayedRecord: Sendable {
                 .object(["key": .string(header.key), "value": Self.show(header.value, limit, nil)]))
         }
         let key = Self.show(record.key, limit, formats.key(record), .payload)
-        let value = Self.show(record.value, limit, formats.value(record), formats.preview)
+        let value =
+            formats.hiddenValue(record).map { Self.show($0, limit, nil, formats.preview) }
+            ?? Self.show(record.value, limit, formats.value(record), formats.preview)
         let texts = [key, value].flatMap { $0.object?.members ?? [] }.compactMap(\.value.string)
         size = texts.reduce(1024 + 2 * headerBytes) { $0 + $1.utf8.count }
         json = .object([

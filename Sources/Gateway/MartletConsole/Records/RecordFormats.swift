@@ -2,6 +2,7 @@ import ConsoleCore
 import KafkaRecords
 import KafkaText
 import MartletClient
+import RESTCore
 import RecordDecoding
 
 /// A key or value decoded to JSON.
@@ -41,6 +42,7 @@ struct RecordFormats: Sendable {
     /// Selects the part of a value that a list shows.
     let preview: RecordPreview
     private let topic: String
+    private let hidesSecrets: Bool
     private let choices: (key: Choice, value: Choice)
     private let schemas: SchemaCodecs?
     /// The decoder of one of Kafka's internal topics.
@@ -48,8 +50,9 @@ struct RecordFormats: Sendable {
 
     init(
         _ topic: String, key: Choice, value: Choice, _ schemas: SchemaCodecs?,
-        preview: RecordPreview = .payload
+        preview: RecordPreview = .payload, hidesSecrets: Bool
     ) {
+        self.hidesSecrets = hidesSecrets
         self.preview = preview
         self.topic = topic
         choices = (key, value)
@@ -60,6 +63,11 @@ struct RecordFormats: Sendable {
         case "__share_group_state": parser = RecordText.shareState
         default: parser = nil
         }
+    }
+
+    /// Returns what replaces a value with secrets, both on the page and for filters.
+    func hiddenValue(_ record: ConsumerRecord) -> [UInt8]? {
+        hidesSecrets ? ConnectSecrets.hiddenValue(key: record.key, value: record.value) : nil
     }
 
     /// Returns the decoded key, or nil if it is shown as it is.
@@ -80,7 +88,7 @@ struct RecordFormats: Sendable {
     func record(_ record: ConsumerRecord, matches filter: RecordFilter) -> Bool {
         filter.matches(
             record, key: { key(record).map { .json($0.json) } ?? .raw },
-            value: { value(record).map { .json($0.json) } ?? .raw })
+            value: { (hiddenValue(record) ?? value(record)?.json).map { .json($0) } ?? .raw })
     }
 
     private func decode(

@@ -111,6 +111,21 @@ struct ClientAccess: Sendable {
         return settings.network
     }
 
+    /// Returns the `ssl.*` settings, whether or not the Kafka clients use them.
+    func tls() throws(ClientError) -> TLSSettings? {
+        var settings = AdminSettings(network: NetworkSettings(bootstrap: []))
+        let own = properties.filter { $0.key.hasPrefix("ssl.") || $0.key == "bootstrap.servers" }
+        try settings.apply(own.merging(["security.protocol": "SSL"]) { $1 })
+        return settings.network.tls
+    }
+
+    /// Returns the settings for connections that do not authenticate.
+    func anonymousNetwork() throws(ClientError) -> NetworkSettings {
+        var settings: AdminSettings = try settings(mechanism.map { Self.sasl($0, "somebody", "") })
+        settings.network.sasl = nil
+        return settings.network
+    }
+
     /// Returns the settings of a client that acts on behalf of a user.
     ///
     /// - Parameters:

@@ -43,7 +43,8 @@ enum GatewayTool: Tool {
             help: "The path under which a reverse proxy exposes the gateway, such as /kafka."),
         .value(
             "--connect", label: "http://host:port",
-            help: "The URL of a Connect worker whose connectors the console shows."),
+            help: "The URL of a Connect worker whose connectors the console shows. For https, the "
+                + "ssl.* configs of --command-config apply."),
         .value(
             "--table-config", label: "file",
             help: "A properties file with the brokers' martlet.table.* configs, to serve their "

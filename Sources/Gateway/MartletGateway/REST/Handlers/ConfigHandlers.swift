@@ -19,11 +19,11 @@ extension RESTService {
             let entries = try await entries(owner, admin)
             return RESTResponse(
                 resources.configs(
-                    entries.map { resources.config($0.item, scope, of: owner.name) }, scope,
+                    entries.map { resources.config(item($0), scope, of: owner.name) }, scope,
                     of: owner.name))
         case .describe:
             return RESTResponse(
-                resources.config(try await entry(name, owner, admin).item, scope, of: owner.name))
+                resources.config(item(try await entry(name, owner, admin)), scope, of: owner.name))
         case .set:
             let value = call.request.body.text("value")
             try await alter(owner, [name: value.map { .set($0) } ?? .delete], admin)
@@ -63,10 +63,24 @@ extension RESTService {
         var items: [JSONValue] = []
         for owner in owners.sorted() {
             for entry in try found[owner]?.get() ?? [] {
-                items.append(resources.config(entry.item, scope, of: owner.name))
+                items.append(resources.config(item(entry), scope, of: owner.name))
             }
         }
         return RESTResponse(resources.configs(items, scope, of: nil))
+    }
+
+    /// Returns a config's value as this gateway shows it.
+    func shown(_ value: String?) -> String? {
+        settings.isReadOnly ? value.map { URLPasswords.hidden(in: $0) } : value
+    }
+
+    func item(_ entry: ConfigEntry) -> ConfigItem {
+        ConfigItem(
+            entry.name, shown(entry.value), isReadOnly: entry.isReadOnly,
+            isSensitive: entry.isSensitive, source: entry.source.rawValue,
+            synonyms: entry.synonyms.map {
+                .init($0.name, shown($0.value), source: $0.source.rawValue)
+            })
     }
 
     private func entries(
@@ -116,13 +130,5 @@ extension Fields {
             default: return .set(value)
             }
         }
-    }
-}
-
-extension ConfigEntry {
-    var item: ConfigItem {
-        ConfigItem(
-            name, value, isReadOnly: isReadOnly, isSensitive: isSensitive, source: source.rawValue,
-            synonyms: synonyms.map { .init($0.name, $0.value, source: $0.source.rawValue) })
     }
 }

@@ -48,12 +48,13 @@ extension RESTService {
             $0.network.createsTopics = false
         }
         let log = log
+        let hidesSecrets = self.settings.isReadOnly
         let fetch = call.clients.fetch
         let body = ResponseBody { writer in
             let consumer = SharingConsumer(try Consumer(settings, logger: log), fetch)
             do {
                 try consumer.assign(from: positions)
-                try await Self.follow(consumer, positions, &writer)
+                try await Self.follow(consumer, positions, hidesSecrets: hidesSecrets, &writer)
             } catch {
                 await consumer.close()
                 throw error
@@ -70,7 +71,7 @@ extension RESTService {
     }
 
     private static func follow(
-        _ consumer: SharingConsumer, _ positions: [TopicPartition: Offset],
+        _ consumer: SharingConsumer, _ positions: [TopicPartition: Offset], hidesSecrets: Bool,
         _ writer: inout any ResponseBodyWriter
     ) async throws {
         var events = RecordEvent(
@@ -92,9 +93,12 @@ extension RESTService {
             }
             var bytes: [UInt8] = []
             for record in batch.records {
+                let hidden =
+                    hidesSecrets
+                    ? ConnectSecrets.hiddenValue(key: record.key, value: record.value) : nil
                 events.append(
                     partition: record.partition, offset: record.offset.rawValue,
-                    timestamp: record.timestamp, key: record.key, value: record.value,
+                    timestamp: record.timestamp, key: record.key, value: hidden ?? record.value,
                     headers: record.headers.map { ($0.key, $0.value) }, to: &bytes)
                 guard bytes.count >= chunkSize else { continue }
                 try await writer.write(ByteBuffer(bytes: bytes))
