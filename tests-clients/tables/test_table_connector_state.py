@@ -60,4 +60,6 @@ def test_with_a_worker_that_cannot_be_queried(lake, tmp_path):
     wait_for(lambda: rejected in lake.repair("--describe", "rows"), "rejection", 60, 0.3)
 
     lake.node.acls("--add --allow-principal User:other --operation Describe --group workers")
-    wait_for(lambda: "lacks the DESCRIBE permission" in lake.repair("--describe", "rows"), "hidden group", 60, 0.3)
+    denied = NOT_CHECKED + "cannot find the workers: "
+    wait_for(lambda: denied in lake.repair("--describe", "rows"), "denial", 60, 0.3)
+    assert "authoriz" in lake.repair("--describe", "rows").partition(denied)[2].lower()
