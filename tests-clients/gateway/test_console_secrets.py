@@ -100,7 +100,8 @@ def test_a_filter_cannot_guess_a_secret(node, term):
 def test_urls_lose_their_passwords(node):
     broker = "/v3/clusters/{cluster_id}/brokers".format(**node.call("GET", "/v3/clusters")["data"][0])
     key = "sasl.oauthbearer.token.endpoint.url"
-    for path in "/console/api/configs/brokers/1", f"{broker}/1/configs", f"{broker}/-/configs", f"{broker}/1/configs/{key}":
+    rest = [f"{broker}/{path}" for path in ("1/configs", "-/configs", f"1/configs/{key}")]
+    for path in "/console/api/configs/brokers/1", *rest:
         assert secrets(get(node, path)) == {"secret-4"}, path
         shown = get(node.reader, path)
         assert secrets(shown) == set() and "app:[hidden]@login.example" in shown, path
@@ -134,6 +135,7 @@ def test_the_config_of_another_kind_of_worker_is_hidden(node, tmp_path):
     assert json.loads(get(node.reader, "/console/api/connectors/sink"))["config"]["file"] == "out"
 
 
+@pytest.mark.slow
 def test_no_page_offers_a_change(node, browser):
     node.register("orders-value", '"string"')
     node.commit("billing", "orders", 1)

@@ -55,6 +55,7 @@ def new_gateway(tmp_path):
         yield start
 
 
+@pytest.mark.slow
 def test_the_console_reaches_an_https_worker_that_its_trust_store_accepts(server, authorities, new_gateway, tmp_path):
     old, new = authorities
     worker = ConnectWorker(tmp_path / "worker", server.bootstrap)
