@@ -294,6 +294,8 @@ def test_each_table_alert_fires_only_for_its_table(tmp_path):
     ("KafkaVoterSilent", {"martlet_quorum_silent_voters": "0x20"}, {"martlet_quorum_silent_voters": "1x20"}),
     ("KafkaConnectorFailed", {'kafka_connect_connector_status{status="paused"}': "1x20"},
      {'kafka_connect_connector_status{status="failed"}': "1x20"}),
+    ("KafkaConnectTaskFailed", {'kafka_connect_connector_task_status{runtime="java",status="restarting"}': "1x20"},
+     {'kafka_connect_connector_task_status{runtime="java",status="failed"}': "1x20"}),
     ("KafkaConnectJVMRestarts", {"martlet_connect_java_recent_exits": "2x20"},
      {"martlet_connect_java_recent_exits": "3x20"}),
     ("KafkaConnectTaskMissedRecords", {"martlet_connect_task_missed_records_total": "0x20"},

@@ -24,6 +24,8 @@ STRING = "org.apache.kafka.connect.storage.StringConverter"
 SOURCE = "org.apache.kafka.connect.source.SourceConnector"
 SINK = "org.apache.kafka.connect.sink.SinkConnector"
 TRANSFORM = "org.apache.kafka.connect.transforms.Transformation"
+PREDICATE = "org.apache.kafka.connect.transforms.predicates.Predicate"
+CONVERTER = "org.apache.kafka.connect.storage.Converter"
 PROVIDER = "org.apache.kafka.common.config.provider.ConfigProvider"
 
 
@@ -60,6 +62,10 @@ def install(folder: pathlib.Path) -> dict[str, Any]:
     write_jar(
         plugins / "numbers/numbers.jar", compiled("Numbers.*|Stalled.*|Vault"),
         {SOURCE: "example.Numbers", SINK: "example.Stalled", PROVIDER: "example.Vault"})
+    write_jar(
+        plugins / "warehouse/warehouse.jar", compiled("Warehouse.*"),
+        {SINK: "example.Warehouse", CONVERTER: "example.Warehouse$Cipher", TRANSFORM: "example.Warehouse$Signer",
+         PREDICATE: "example.Warehouse$Member"})
     for name, version in [("Old", b"library-1"), ("New", b"library-2")]:
         write_jar(
             plugins / name / "tag.jar", compiled(rf"Tag(\$Library|\${name})?", version),

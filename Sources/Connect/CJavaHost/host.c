@@ -23,6 +23,7 @@ static const unsigned char host[] = {
 #embed "Host/ConnectorRun.java" suffix(,)
 #embed "Host/TaskRun.java" suffix(,)
 #embed "Host/Validation.java" suffix(,)
+#embed "Host/PluginClasses.java" suffix(,)
     0};
 
 const char *mt_java_host_source(void) { return (const char *)host; }

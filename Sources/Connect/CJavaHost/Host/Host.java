@@ -12,7 +12,9 @@ import org.apache.kafka.connect.runtime.*;
 import org.apache.kafka.connect.runtime.distributed.DistributedConfig;
 import org.apache.kafka.connect.runtime.isolation.*;
 import org.apache.kafka.connect.runtime.rest.entities.*;
+import org.apache.kafka.connect.runtime.rest.errors.ConnectRestException;
 import org.apache.kafka.connect.runtime.standalone.*;
+import org.apache.kafka.connect.util.Callback;
 import org.apache.kafka.connect.util.FutureCallback;
 
 /**
@@ -23,10 +25,16 @@ final class Host {
     /** In-memory files that the worker has opened for this process. */
     private static final String LOG_CONFIG = "/proc/self/fd/4", PROPERTIES = "/proc/self/fd/5";
 
+    /** The status of the reply to {@code start} if Apache Kafka lacks something that we use. */
+    private static final int INCOMPATIBLE = 501;
+    /** The exit codes after SIGTERM, and after a plugin has called {@code System.exit}. */
+    private static final int TERMINATED = 143, PLUGIN_EXITED = 5;
+
     static final ScheduledExecutorService TIMER = Executors.newSingleThreadScheduledExecutor();
 
     final WorkerChannel channel;
     final Plugins plugins;
+    final PluginClasses classes;
     final Worker worker;
     /** Never started. It validates configs, describes plugins and sets log levels. */
     final StandaloneHerder herder;
@@ -75,6 +83,7 @@ final class Host {
 
     private Host(WorkerChannel channel, JsonNode start) throws Exception {
         this.channel = channel;
+        checkReflection();
         interruptAfterMs = start.get("interruptAfterMs").asLong();
         Map<String, String> properties = WorkerChannel.strings(start.get("properties"));
         boolean isDistributed = start.get("distributed").asBoolean();
@@ -83,6 +92,8 @@ final class Host {
         publish(properties, isDistributed);
         plugins = new Plugins(properties);
         plugins.compareAndSwapWithDelegatingLoader();
+        classes = new PluginClasses(plugins, WorkerChannel.strings(start.get("builtIn")));
+        classes.replaceAbsentDefaults(properties);
         WorkerConfig config =
             isDistributed ? new DistributedConfig(properties) : new StandaloneConfig(properties);
         // Otherwise the config queries a broker, and the JVM could not restart during an outage.
@@ -102,10 +113,38 @@ final class Host {
         // A service manager sends SIGTERM to all processes at once. Tasks then commit their offsets.
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             Run.isExiting = true;
+            int code = isExitCalled() ? PLUGIN_EXITED : TERMINATED;
             TIMER.schedule(
-                () -> Runtime.getRuntime().halt(143), interruptAfterMs, TimeUnit.MILLISECONDS);
+                () -> Runtime.getRuntime().halt(code), interruptAfterMs, TimeUnit.MILLISECONDS);
             worker.stop();
         }));
+    }
+
+    /** Returns whether the JVM is shutting down because of a call, rather than a signal. */
+    private static boolean isExitCalled() {
+        return Thread.getAllStackTraces().values().stream().flatMap(Arrays::stream).anyMatch(frame ->
+            frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
+    }
+
+    /** Checks the members that the host reaches by name. The compiler has checked all others. */
+    private static void checkReflection() {
+        checkField(WorkerConfig.class, "kafkaClusterId", String.class);
+        checkField(Worker.class, "herder", Herder.class);
+        checkField(Worker.class, "workerConfigTransformer", WorkerConfigTransformer.class);
+        try {
+            Herder.class.getMethod("statusBackingStore");
+            Herder.class.getMethod("restartConnector", long.class, String.class, Callback.class);
+        } catch (NoSuchMethodException missing) {
+            throw new ConnectRestException(INCOMPATIBLE, "method " + missing.getMessage());
+        }
+    }
+
+    private static void checkField(Class<?> owner, String name, Class<?> type) {
+        if (Arrays.stream(owner.getDeclaredFields())
+                .noneMatch(field -> field.getName().equals(name) && field.getType() == type)) {
+            throw new ConnectRestException(
+                INCOMPATIBLE, "field " + name + " of " + owner.getSimpleName());
+        }
     }
 
     /** Some plugins, such as Iceberg's sink, find the worker's properties on the command line. */
@@ -168,15 +207,8 @@ final class Host {
             });
     }
 
-    /** Returns all plugins. The versions of a class are in ascending order. */
     private Object catalog() {
-        List<PluginDesc<?>> all = new ArrayList<>(plugins.sinkConnectors());
-        all.addAll(plugins.sourceConnectors());
-        all.addAll(plugins.transformations());
-        all.addAll(plugins.predicates());
-        all.addAll(plugins.converters());
-        all.addAll(plugins.headerConverters());
-        return all.stream().map(plugin -> Map.of(
+        return classes.all().stream().map(plugin -> Map.of(
             "class", plugin.className(), "type", plugin.typeName(), "version", plugin.version()))
             .toList();
     }
@@ -208,6 +240,7 @@ final class Host {
         String op = request.get("op").asText();
         if (op.equals("metrics")) return metrics();
         if (op.equals("keys")) return herder.connectorPluginConfig(request.get("class").asText());
+        if (op.equals("passwords")) return classes.passwords(request.get("class").asText());
         Map<String, String> raw = WorkerChannel.strings(request.get("config"));
         Map<String, String> config = worker.configTransformer().transform(raw);
         try {

@@ -60,6 +60,7 @@ abstract class Run {
         host.runs.put(number, this);
         enqueue(() -> {
             config = worker.configTransformer().transform(name, raw);
+            host.classes.require(config);
             start(initialState);
         });
     }

@@ -46,6 +46,7 @@ final class Validation {
         JsonNode body = WorkerChannel.JSON.valueToTree(result);
         body.get("configs").forEach(entry -> complete((ObjectNode) entry));
         if (connector instanceof SourceConnector source) checkExactlyOnce(source);
+        explainAbsentClasses(body);
         hideSecrets();
         return body;
     }
@@ -150,6 +151,21 @@ final class Validation {
             && source.canDefineTransactionBoundaries(config) != ConnectorTransactionBoundaries.SUPPORTED) {
             reject(boundary, "The connector does not define its own transaction boundaries; use "
                 + "poll or interval");
+        }
+    }
+
+    /** Replaces Apache Kafka's errors, which have no remedy and omit the worker's defaults. */
+    private void explainAbsentClasses(JsonNode body) {
+        host.classes.errors(config).forEach((key, error) -> {
+            if (!values.containsKey(key)) throw new BadRequestException(error);
+            values.get(key).putArray("errors").add(error);
+        });
+        for (JsonNode entry : body.get("configs")) {
+            String key = entry.get("value").get("name").asText();
+            String actual = host.classes.absentDefaults.get(key);
+            if (actual == null) continue;
+            if (entry.get("definition") instanceof ObjectNode shown) shown.put("default_value", actual);
+            if (config.get(key) == null) values.get(key).put("value", actual);
         }
     }
 

@@ -119,6 +119,13 @@ extension [PluginKey] {
             ?? first { $0.isFamily(of: name) }
     }
 
+    /// Returns whether a config key has the type `PASSWORD`, also as a member of a family.
+    package func declaresPassword(_ name: String) -> Bool {
+        guard let key = key(for: name) else { return false }
+        guard let (prefix, definitions) = key.clientKeys else { return key.definition.isSensitive }
+        return definitions.contains { $0.isSensitive && prefix + $0.name == name }
+    }
+
     /// Returns an error for each unsupported key that has a value it does not accept, sorted by
     /// key.
     ///

@@ -54,6 +54,9 @@ public struct PluginTable<Instance>: Sendable {
 }
 
 extension PluginTable {
+    /// The full class name of each plugin, by every name that selects it.
+    package var classNames: [String: String] { indexes.mapValues { plugins[$0].className } }
+
     /// The reason in the error for an unknown class. It lists the shortest name of each class.
     package var unknownClassReason: String {
         let names = plugins.map { self[$0.simpleName] == nil ? $0.className : $0.simpleName }

@@ -47,7 +47,9 @@ public struct ConfigCheck: Sendable {
         own: [PluginKey], catalog: RecordPlugins, worker: [String: String],
         together: ConnectorValidation
     ) {
-        let secrets = Secrets(config.compactMapValues { $0 }, resolved: resolved)
+        let passwords = PasswordKeys(resolved, worker: worker, connector: own, catalog: catalog)
+        let secrets = Secrets(
+            config.compactMapValues { $0 }, resolved: resolved, passwords: passwords)
         redact = { secrets.hide($0) }
         let plugins = PluginKeys(config: resolved, catalog: catalog)
         let declared = own + ConnectorKeys.families(kind)
@@ -70,10 +72,14 @@ public struct ConfigCheck: Sendable {
         for name in nulls {
             addError(name, "Null value can not be supplied as the configuration value.")
         }
+        for index in entries.indices { entries[index].errors = entries[index].errors.map(redact) }
         if errors.isEmpty {
             add(together(resolved))
         }
-        hideResolved(config, resolved)
+        hideResolved(config, resolved, passwords)
+        for (index, entry) in entries.enumerated() where config[entry.name] != nil {
+            entries[index].value = entry.value.map { passwords.shown($0, of: entry.name) }
+        }
         unknown = config.keys.filter { name in
             !scopes.contains { prefix, keys in
                 name.hasPrefix(prefix)
@@ -145,7 +151,9 @@ public struct ConfigCheck: Sendable {
 
     /// Hides the values that came from config providers, which may be secrets: shows the `${…}`
     /// variable instead, also in error messages.
-    private mutating func hideResolved(_ config: [String: String?], _ resolved: [String: String]) {
+    private mutating func hideResolved(
+        _ config: [String: String?], _ resolved: [String: String], _ passwords: PasswordKeys
+    ) {
         for index in entries.indices {
             let name = entries[index].name
             guard let given = config[name] ?? nil, let value = resolved[name], value != given else {
@@ -154,8 +162,8 @@ public struct ConfigCheck: Sendable {
             entries[index].value = given
             if !entries[index].errors.isEmpty {
                 entries[index].errors = [
-                    "Invalid value for configuration \(name): the value that \(given) resolves to "
-                        + "is not valid"
+                    "Invalid value for configuration \(name): the value that "
+                        + "\(passwords.shown(given, of: name)) resolves to is not valid"
                 ]
             }
         }

@@ -1,8 +1,14 @@
-/// The values in a connector's config that must not be displayed: passwords and values from config
-/// providers.
+import KafkaConfig
+import KafkaText
+
+/// The values in a connector's config that must not be displayed: passwords, also in URLs, and
+/// values from config providers.
 public struct Secrets: Sendable {
     /// The string displayed in place of a password.
     public static let placeholder = "[hidden]"
+
+    /// A shorter secret is not replaced in messages, which would become unreadable.
+    private static let minLength = 3
 
     /// Each secret with its replacement, longest first.
     private(set) var values: [(secret: String, shown: String)] = []
@@ -10,21 +16,35 @@ public struct Secrets: Sendable {
     /// - Parameters:
     ///   - config: the config as submitted.
     ///   - resolved: the config with its variables resolved.
-    public init(_ config: [String: String], resolved: [String: String]) {
+    ///   - passwords: the keys whose whole value is a secret.
+    public init(
+        _ config: [String: String], resolved: [String: String],
+        passwords: PasswordKeys = PasswordKeys()
+    ) {
         for (name, given) in config {
-            guard let value = resolved[name], value.count > 2 else { continue }
+            guard let value = resolved[name] else { continue }
+            let isPassword = passwords.contains(name) || name.hasSuffix("credentials")
+            let inURLs = URLPassword.all(in: given).map { $0.text(in: given) }
+            let shown = (passwords.contains(name) ? passwords : PasswordKeys())
+                .shown(given, of: name)
             if value != given {
-                values.append((value, given))
+                values.append((value, shown))
                 // Also redact the variable's own value: it may be only part of the config value,
                 // and may appear in a message on its own.
-                let parts = given.secretParts(in: value)
-                values += parts.filter { $0.secret.count > 2 }
-            } else if Self.isPassword(name) || name.hasSuffix("credentials")
-                || name.hasSuffix("user.info")
-            {
-                values.append((value, Self.placeholder))
+                values += given.secretParts(in: value)
+            } else if isPassword || inURLs.contains(where: { $0.count < Self.minLength }) {
+                // A plugin receives the value without the spaces around it.
+                values += Set([value, value.javaTrimmed])
+                    .map { ($0, isPassword ? Self.placeholder : shown) }
+            }
+            for password in inURLs {
+                let isQuoted = password.first.map("{\"'".contains) == true
+                let bare = isQuoted ? String(password.dropFirst().dropLast()) : password
+                let forms = Set([password, bare, password.percentDecoded ?? password])
+                values += forms.map { ($0, Self.placeholder) }
             }
         }
+        values.removeAll { $0.secret.count < Self.minLength || $0.secret == Self.placeholder }
         values.sort { $0.secret.count > $1.secret.count }
     }
 
@@ -33,35 +53,30 @@ public struct Secrets: Sendable {
         values.reduce(text) { $0.replacing($1.secret, with: $1.shown) }
     }
 
-    /// Returns whether a key holds a password, judging by the names that clients and connectors
-    /// commonly use.
-    static func isPassword(_ name: String) -> Bool {
-        let name = name.lowercased()
-        return [
-            "password", "secret", "passphrase", "sasl.jaas.config", "ssl.keystore.key", "token",
-            "access.key", "api.key",
-        ].contains { name.hasSuffix($0) }
-    }
-
-    /// Returns a config with its passwords redacted. Config provider variables are not secrets and
-    /// are kept.
+    /// Returns a config with its passwords redacted, judging by the names of its keys.
     public static func shown(_ config: [String: String]) -> [String: String] {
-        var shown = config
-        for (name, value) in config where isPassword(name) && !value.isEmpty {
-            if value.hasPrefix("${"), value.hasSuffix("}") { continue }
-            shown[name] = placeholder
-        }
-        return shown
+        PasswordKeys().shown(config)
     }
 
     /// Returns a new config with each placeholder replaced by the old value, so that a displayed
-    /// config can be resubmitted.
+    /// config can be resubmitted. In an edited URL, it gets the old password of the same user or
+    /// parameter. A placeholder without an old value remains.
     public static func restored(
         _ config: [String: String], from old: [String: String]
     ) -> [String: String] {
         var restored = config
-        for (name, value) in config where value == placeholder {
-            restored[name] = old[name] ?? value
+        for (name, value) in config where value.contains(placeholder) {
+            guard let stored = old[name] else { continue }
+            var unused = URLPassword.all(in: stored)
+            restored[name] =
+                value == placeholder
+                ? stored
+                : URLPassword.replacing(in: value) { password in
+                    let given = password.text(in: value)
+                    let match = unused.firstIndex { $0.label == password.label }
+                        .map { unused.remove(at: $0).text(in: stored) }
+                    return Array((given == placeholder ? match ?? given : given).utf8)
+                }
         }
         return restored
     }

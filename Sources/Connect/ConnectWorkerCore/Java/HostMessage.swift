@@ -6,7 +6,7 @@ package import ConnectCore
 /// same `id`, and either a `result` or an `error`. `run` identifies a connector or task instance.
 ///
 ///     to the host    start, ping, startConnector, startTask, pause, stop,
-///                    validate, keys, offsets, setOffsets, fence, metrics
+///                    validate, keys, passwords, offsets, setOffsets, fence, metrics
 ///     to the worker  running, tasks, topic, expired, failed, ended,
 ///                    fence, confirm, secrets, getOffsets, storeOffsets, listOffsets
 package struct HostMessage: Sendable, Equatable {

@@ -23,12 +23,14 @@ public enum APIBody {
 
     /// Returns a connector's name, config, tasks and type.
     public static func connector(
-        _ name: String, _ worker: WorkerCore, _ kind: ConnectorKind?
+        _ name: String, _ worker: WorkerCore, _ kind: ConnectorKind?,
+        passwords: (_ config: [String: String]) -> PasswordKeys = { _ in PasswordKeys() }
     ) -> ConnectValue {
         let tasks = worker.taskConfigs(of: name) ?? []
+        let config = worker.config(of: name) ?? [:]
         return .map([
             "name": .string(name),
-            "config": properties(Secrets.shown(worker.config(of: name) ?? [:])),
+            "config": properties(passwords(config).shown(config)),
             "tasks": .array(tasks.indices.map { task(TaskID(name, $0)) }),
             "type": .string(kind?.rawValue ?? "unknown"),
         ])

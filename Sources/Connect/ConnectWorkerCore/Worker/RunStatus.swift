@@ -49,9 +49,10 @@ extension RunStatus {
     /// Whether a running task has input and makes no progress.
     package var isStalled: Bool { state == .running && trace?.hasPrefix(Self.stallPrefix) == true }
 
-    /// Whether a running connector or task is retrying after an error.
+    /// Whether a running connector or task is retrying after an error, or a task is waiting to
+    /// start again in a JVM.
     package var isRetrying: Bool {
-        guard state == .running, let trace else { return false }
+        guard state == .running || state == .restarting, let trace else { return false }
         return !isStalled || trace.contains(Self.retryPrefix)
     }
 }

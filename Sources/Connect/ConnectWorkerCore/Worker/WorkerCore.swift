@@ -229,13 +229,19 @@ public struct WorkerCore: Sendable {
         }
     }
 
+    /// Reports why the task instance `run` is not running, although it will start again by itself.
+    package mutating func taskIsInterrupted(run: UInt64, _ trace: String) {
+        guard let id = runs[run], task(id)?.isStopping == false else { return }
+        connectors[id.connector]?.tasks[id.number].status = RunStatus(.restarting, trace: trace)
+    }
+
     /// Reports that the task instance `run` has stopped or failed.
     public mutating func taskEnded(run: UInt64, failure: RunFailure?) {
         guard let id = runs.removeValue(forKey: run), var task = task(id) else { return }
         // Ignore a failure during shutdown, since the task is no longer wanted here.
         if let failure, !task.isStopping {
             task.status = RunStatus(.failed, trace: failure.trace)
-        } else if task.status.state != .restarting {
+        } else if task.status != RunStatus(.restarting) {
             task.status = RunStatus(.unassigned)
         }
         task.run = nil

@@ -4,16 +4,20 @@ import Foundation
 
 /// The command line and the source of a worker's Java host.
 struct JavaCommand: Sendable {
-    /// The releases of Apache Kafka whose `connect-runtime` the host supports. Its API is not
-    /// public, and may change in any minor release.
-    static let kafkaReleases = ["4.3", "4.4"]
+    /// The oldest release of Apache Kafka that the host supports. The API of `connect-runtime` is
+    /// not public, so each start checks that a newer one has all that the host uses.
+    private static let oldestKafka = [4, 3]
+    /// The releases of Apache Kafka that have been tested.
+    static let testedKafka = "4.3 or 4.4"
 
     /// The path of `java`, followed by its arguments.
     let arguments: [String]
+    /// The version of Apache Kafka's jars.
+    let kafkaVersion: String
 
     /// - Throws: `RunFailure` with the remedy if Java or Apache Kafka's jars are missing.
     init(libraries: String, options: [String], environment: [String: String]) throws(RunFailure) {
-        try Self.check(libraries)
+        kafkaVersion = try Self.version(in: libraries)
         arguments =
             [
                 try Self.java(environment), "-XX:+DisplayVMOutputToStderr",
@@ -49,21 +53,23 @@ struct JavaCommand: Sendable {
         return found
     }
 
-    private static func check(_ libraries: String) throws(RunFailure) {
+    private static func version(in libraries: String) throws(RunFailure) -> String {
         let setting = "\(WorkerSettings.javaLibrariesKey)=\(libraries)"
-        let remedy =
-            "Set it to the directory libs of Apache Kafka \(kafkaReleases.joined(separator: " or "))"
+        let oldest = oldestKafka.map(String.init).joined(separator: ".")
+        let remedy = "Set it to the directory libs of Apache Kafka \(oldest) or later"
         let files: [String]
         do { files = try FileManager.default.contentsOfDirectory(atPath: libraries) } catch {
             throw RunFailure("cannot read \(setting): \(error.localizedDescription) \(remedy)")
         }
         let versions = files.compactMap { $0.wholeMatch(of: /connect-runtime-([\d.]+\S*)\.jar/)?.1 }
-        guard !versions.isEmpty else {
+        guard let first = versions.first else {
             throw RunFailure("\(setting) has no connect-runtime jar. \(remedy)")
         }
-        for version in versions
-        where !kafkaReleases.contains(where: { version.hasPrefix($0 + ".") }) {
+        for version in versions {
+            let release = version.split(separator: ".").prefix(2).compactMap { Int($0) }
+            guard release.lexicographicallyPrecedes(oldestKafka) else { continue }
             throw RunFailure("\(setting) has the unsupported version \(version). \(remedy)")
         }
+        return String(first)
     }
 }

@@ -39,6 +39,8 @@ final class JavaHost: Sendable {
         var starts = 0
         var exits = RecentExits()
         var plugins: [Plugin] = []
+        /// Whether the last attempt to start a JVM has failed.
+        var cannotStart = false
         var isClosed = false
     }
 
@@ -48,7 +50,15 @@ final class JavaHost: Sendable {
     private static let requestTimeout = Duration.seconds(90)
     /// A JVM that has run this long resets the backoff.
     private static let stableAfter = Duration.seconds(30)
+    /// How long a request that shows configs waits for the JVM to describe their plugins.
+    private static let passwordsTimeout = Duration.seconds(60)
+    /// The status with which the host reports that Apache Kafka lacks something that it uses.
+    private static let incompatibleStatus = 501
+    /// The number of the JVM's lines, or of missing items, in the error for a failed start.
+    private static let quotedLines = 12
 
+    let instances = JavaInstances()
+    let passwords: JavaPasswords
     private let libraries: String
     private let settings: WorkerSettings
     private let start: HostMessage
@@ -71,6 +81,7 @@ final class JavaHost: Sendable {
         self.offsets = offsets
         self.levels = levels
         self.log = log
+        passwords = JavaPasswords(worker: settings.properties, log: log)
         // The session of a worker that hangs ends at the earliest this long after it has stopped.
         let lease =
             mode == .standalone
@@ -84,6 +95,7 @@ final class JavaHost: Sendable {
                 "distributed": .boolean(mode == .distributed), "workerId": .string(workerID),
                 "clusterId": .string(clusterID), "leaseMs": .int64(lease.wholeMs),
                 "interruptAfterMs": .int64(settings.stopTimeout.wholeMs),
+                "builtIn": APIBody.properties(RecordPlugins.builtIn.classNames),
             ])
     }
 
@@ -174,6 +186,26 @@ final class JavaHost: Sendable {
         } catch { throw error as? APIError ?? APIError(500, "\(error)") }
     }
 
+    /// Has the JVM describe the plugins of some configs, and starts it if that is necessary. This
+    /// waits for a limited time, and not at all for a JVM that has failed to start before.
+    func learnPasswords(of configs: [[String: String]]) async {
+        guard !passwords.unknownClasses(in: configs).isEmpty else { return }
+        await withTaskGroup { group in
+            group.addTask {
+                // The supervisor logs why a JVM does not start. The values then stay hidden.
+                guard let process = try? await self.process() else { return }
+                await self.passwords.learn(configs, from: process)
+            }
+            group.addTask {
+                await self.changes.wait(Self.passwordsTimeout) {
+                    self.state.withLock { $0.cannotStart }
+                }
+            }
+            await group.next()
+            group.cancelAll()
+        }
+    }
+
     /// Ends the JVM, and waits for its exit. Call it after all connectors and tasks have stopped.
     func close() async {
         let supervisor = state.withLock { state in
@@ -192,6 +224,7 @@ final class JavaHost: Sendable {
             try await Task.sleep(for: delay)
             return try await startProcess()
         }
+        state.withLock { $0.cannotStart = (try? outcome.get()) == nil }
         launch.outcome.withLock { $0 = outcome }
         changes.announce()
         switch outcome {
@@ -200,7 +233,7 @@ final class JavaHost: Sendable {
         case .success(let process):
             do { try await ping(process) } catch {
                 let reason = Task.isCancelled ? "the worker is shutting down" : "it has hung"
-                process.kill(because: reason)
+                process.kill(because: reason, cause: .signal)
             }
             await process.waitForExit()
             if let exit = process.exit { recordExit("\(exit)") }
@@ -219,7 +252,8 @@ final class JavaHost: Sendable {
             libraries: libraries, options: settings.javaOptions,
             environment: ProcessInfo.processInfo.environment)
         let secrets = Secrets(settings.properties, resolved: settings.properties)
-        let process = try JavaProcess(command, secrets, log: log) { [offsets] in
+        let process = try JavaProcess(command, secrets, instances, passwords, log: log) {
+            [offsets] in
             try await offsets.respond($0)
         }
         state.withLock { $0.starts += 1 }
@@ -231,18 +265,32 @@ final class JavaHost: Sendable {
                     version: $0["version"]?.string ?? "")
             }
             state.withLock { $0.plugins = plugins }
+            passwords.forgetAbsent()
             log.info("the JVM is ready, and has found \(plugins.count) plugins")
             return process
         } catch {
             process.kill(because: "it did not start")
             await process.waitForExit()
-            throw Self.startFailure(error, command.arguments[0], output: process.output)
+            throw Self.startFailure(error, command, output: process.output)
         }
     }
 
-    private static func startFailure(_ error: any Error, _ java: String, output: String)
-        -> any Error
-    {
+    private static func startFailure(
+        _ error: any Error, _ command: JavaCommand, output lines: [String]
+    ) -> any Error {
+        var missing = HostCompilation.missingItems(in: lines)
+        if let error = error as? APIError, error.status == incompatibleStatus {
+            missing = [error.message]
+        }
+        guard missing.isEmpty else {
+            return RunFailure(
+                "Apache Kafka \(command.kafkaVersion) in \(WorkerSettings.javaLibrariesKey) lacks "
+                    + "what Martlet uses: \(missing.prefix(quotedLines).joined(separator: "; ")). "
+                    + "Check that the directory has all of its jars, or use Apache Kafka "
+                    + JavaCommand.testedKafka)
+        }
+        let java = command.arguments[0]
+        let output = lines.prefix(quotedLines).joined(separator: "\n")
         if let error = error as? APIError {
             return RunFailure(
                 "Apache Kafka's runtime did not start. Check the worker's config, and repair or "
@@ -261,7 +309,8 @@ final class JavaHost: Sendable {
                 + output)
     }
 
-    /// Renews the JVM's lease and sends it the log levels, until it exits or does not respond.
+    /// Renews the JVM's lease, sends it the log levels and times the trials of its instances, until
+    /// it exits or does not respond.
     private func ping(_ process: JavaProcess) async throws {
         while true {
             let changed = levels.all.filter { $0.level.changedMs != nil }
@@ -269,6 +318,7 @@ final class JavaHost: Sendable {
                 .map { ConnectValue.array([.string($0.name), .string($0.level.name)]) }
             _ = try await process.call(
                 HostMessage("ping", ["levels": .array(changed)]), timeout: Self.requestTimeout)
+            instances.advance()
             try await Task.sleep(for: pingInterval)
         }
     }

@@ -13,6 +13,7 @@ final class JavaProcess: Sendable {
         let description: String
         /// Whether a signal ended it, rather than its own decision.
         var wasKilled = false
+        var cause = CrashSearch.Cause.unrelated
     }
 
     /// Receives the messages of a call or a run, and the JVM's exit.
@@ -23,7 +24,10 @@ final class JavaProcess: Sendable {
     private struct State {
         /// Nil before the start, and from just before the process is reaped.
         var pid: pid_t?
-        var killReason: String?
+        /// Why the worker has killed it.
+        var kill: Exit?
+        /// The number of requests in progress that run a plugin's code.
+        var pluginRequests = 0
         var exit: Exit?
         /// The calls and runs, which share one sequence of numbers.
         var receivers: [Int64: Receiver] = [:]
@@ -32,26 +36,34 @@ final class JavaProcess: Sendable {
         var output: [String] = []
     }
 
-    private static let keptLines = 12
+    private static let keptLines = 60
+    /// The requests that run no code of a plugin, apart from its metrics.
+    private static let hostRequests = ["ping", "metrics"]
     private static let maxLogBytes = 64 << 10
 
     private let state = Mutex(State())
     private let secrets = Mutex(LogSecrets())
     private let socket: Int32
     private let writes = DispatchQueue(label: "martlet.connect.java")
+    private let instances: JavaInstances
+    private let passwords: JavaPasswords
     private let log: Logger
 
     /// Starts the JVM.
     ///
     /// - Parameters:
     ///   - known: the secrets in the worker's config.
+    ///   - instances: is the first to be notified of the JVM's exit.
     ///   - respond: handles the requests for offsets.
-    init(_ command: JavaCommand, _ known: Secrets, log: Logger, respond: @escaping Responder)
-        throws(RunFailure)
-    {
+    init(
+        _ command: JavaCommand, _ known: Secrets, _ instances: JavaInstances,
+        _ passwords: JavaPasswords, log: Logger, respond: @escaping Responder
+    ) throws(RunFailure) {
         let channel = try Self.socketPair()
         let errors = try Self.socketPair()
         socket = channel.own
+        self.instances = instances
+        self.passwords = passwords
         self.log = log
         secrets.withLock { $0.add(known, of: "worker") }
         // The kernel kills the JVM when this thread ends, so it cannot outlive the worker.
@@ -76,7 +88,7 @@ final class JavaProcess: Sendable {
     var exit: Exit? { state.withLock { $0.exit } }
 
     /// The first lines that the JVM wrote to standard error.
-    var output: String { state.withLock { $0.output.joined(separator: "\n") } }
+    var output: [String] { state.withLock { $0.output } }
 
     // MARK: Messages
 
@@ -122,7 +134,10 @@ final class JavaProcess: Sendable {
             try await Task.sleep(for: timeout)
             replies.continuation.finish()
         }
+        let count = Self.hostRequests.contains(request.op) ? 0 : 1
+        state.withLock { $0.pluginRequests += count }
         defer {
+            state.withLock { $0.pluginRequests -= count }
             timer.cancel()
             unregister(id)
         }
@@ -157,9 +172,15 @@ final class JavaProcess: Sendable {
     // MARK: Process
 
     /// Kills the JVM and the processes that it started.
-    func kill(because reason: String) {
+    func kill(because reason: String, cause: CrashSearch.Cause = .unrelated) {
+        kill(
+            Exit(description: "the JVM was killed because \(reason)", wasKilled: true, cause: cause)
+        )
+    }
+
+    private func kill(_ exit: Exit) {
         state.withLock { state in
-            state.killReason = state.killReason ?? reason
+            state.kill = state.kill ?? exit
             guard let pid = state.pid else { return }
             // The child may not have created its process group yet.
             Glibc.kill(pid, SIGKILL)
@@ -190,23 +211,23 @@ final class JavaProcess: Sendable {
             return Exit(description: "cannot start the JVM: \(String(cString: strerror(error)))")
         }
         log.info("started the JVM as process \(pid)")
-        let earlyReason = state.withLock { state in
+        let earlyKill = state.withLock { state in
             state.pid = pid
-            return state.killReason
+            return state.kill
         }
-        if let earlyReason { kill(because: earlyReason) }
+        if let earlyKill { kill(earlyKill) }
         do throws(RunFailure) { try read(errors.own, pid, respond) } catch {
-            kill(because: "\(error)")
+            kill(because: "\(error)", cause: .crash)
         }
         // A JVM without its channel must not continue. The signal does not affect one that exited.
-        let reason = state.withLock { state in
+        let ownKill = state.withLock { state in
             Glibc.kill(-pid, SIGKILL)
             state.pid = nil
-            return state.killReason
+            return state.kill
         }
         var status: Int32 = 0
         while waitpid(pid, &status, 0) < 0, errno == EINTR {}
-        return Self.exit(status: status, killReason: reason)
+        return Self.exit(status: status, ownKill: ownKill)
     }
 
     /// Dispatches messages and logs standard error, until the JVM has exited or closed its channel.
@@ -235,7 +256,7 @@ final class JavaProcess: Sendable {
                 if let number = message.op == "reply" ? message.id : message.run {
                     state.withLock { $0.receivers[number] }?(.success(message))
                 } else if message.op == "secrets" {
-                    Task { await reply(to: message) { self.addSecrets($0["config"]) } }
+                    Task { await reply(to: message) { await self.addSecrets($0["config"]) } }
                 } else {
                     Task { await reply(to: message, respond) }
                 }
@@ -244,10 +265,10 @@ final class JavaProcess: Sendable {
     }
 
     /// Adds the secrets of a config, which the host passes to no plugin until it has the reply.
-    private func addSecrets(_ config: ConnectValue) -> ConnectValue {
+    private func addSecrets(_ config: ConnectValue) async -> ConnectValue {
         let fields = config.map ?? [:]
-        let found = Secrets(
-            fields["raw"]?.strings ?? [:], resolved: fields["resolved"]?.strings ?? [:])
+        let found = await passwords.secrets(
+            fields["raw"]?.strings ?? [:], resolved: fields["resolved"]?.strings ?? [:], in: self)
         let owner = fields["connector"]?.string.map { "connector \($0)" } ?? "requests"
         secrets.withLock { $0.add(found, of: owner) }
         return .null
@@ -276,25 +297,35 @@ final class JavaProcess: Sendable {
         bytes.removeFirst(end)
     }
 
-    /// The codes 3 and 4 are those of Watchdog.java.
-    private static func exit(status: Int32, killReason: String?) -> Exit {
+    /// The codes 3 and 4 are those of Watchdog.java, and 5 is that of Host.java.
+    private static func exit(status: Int32, ownKill: Exit?) -> Exit {
         let signal = status & 0x7f
         let code = status >> 8 & 0xff
+        let isExternal = { (signal: Int32) in [SIGKILL, SIGTERM, SIGINT, SIGHUP].contains(signal) }
         guard signal == 0 else {
-            let cause = killReason.map { "because \($0)" } ?? "by signal \(signal)"
-            return Exit(description: "the JVM was killed \(cause)", wasKilled: true)
+            return ownKill
+                ?? Exit(
+                    description: "the JVM was killed by signal \(signal)", wasKilled: true,
+                    cause: isExternal(signal) ? .signal : .crash)
         }
         let options = WorkerSettings.javaOptionsKey
         return switch code {
-        case 3: Exit(description: "the JVM ran out of memory; raise -Xmx in \(options)")
+        case 3:
+            Exit(description: "the JVM ran out of memory; raise -Xmx in \(options)", cause: .crash)
         case 4: Exit(description: "the JVM exited because the worker stalled for a whole session")
-        default: Exit(description: "the JVM exited with code \(code)", wasKilled: code > 128)
+        case 5: Exit(description: "a plugin ended the JVM with System.exit", cause: .crash)
+        default:
+            Exit(
+                description: "the JVM exited with code \(code)", wasKilled: code > 128,
+                cause: isExternal(code - 128) ? .signal : .crash)
         }
     }
 
     private func finish(_ exit: Exit) {
+        // A plugin that validates a config may crash too, for which no running instance must fail.
+        let cause = state.withLock { $0.pluginRequests > 0 } ? .unrelated : exit.cause
+        instances.exited(cause) { state.withLock { $0.exit = exit } }
         let receivers = state.withLock { state in
-            state.exit = exit
             defer { state.receivers = [:] }
             return state.receivers.values
         }

@@ -10,11 +10,12 @@ extension Worker {
     func runJavaConnector(
         _ name: String, _ config: [String: String], _ number: UInt64, _ gate: PauseGate
     ) async {
-        let secrets = environment.secrets(of: config)
         let outcomes = AsyncStream<Result<[[String: String]], RunFailure>>.makeStream()
         Task {
             for await outcome in outcomes.stream {
-                let outcome = outcome.mapError { RunFailure(secrets.hide($0.trace)) }
+                let outcome = outcome.mapError {
+                    RunFailure(environment.secrets(of: config).hide($0.trace))
+                }
                 report(name, number, outcome, isRepeated: true)
                 // Task configs must be written in order.
                 _ = await settle(name) { _ in }
@@ -63,9 +64,9 @@ extension Worker {
                 self.recordTopicUse(topic, id)
             }
         }
-        task.lost = { exit in
-            self.taskExits.record(id)
-            self.update { $0.taskIsRetrying(run: run, "The task is starting again: \(exit)") }
+        task.lost = { self.taskExits.record(id) }
+        task.interrupted = { reason in
+            self.update { $0.taskIsInterrupted(run: run, "The task is starting again: \(reason)") }
         }
         task.respond = { request in
             guard let group = self.group else { throw RunFailure("the worker has left its group") }

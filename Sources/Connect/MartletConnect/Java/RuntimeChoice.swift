@@ -47,16 +47,6 @@ extension WorkerEnvironment {
         guard let java else { throw RunFailure(RuntimeChoice.javaIsDisabled) }
         return java
     }
-
-    /// Returns the secrets of a config that may use Java config providers. The JVM hides theirs.
-    func secrets(of config: [String: String]) -> Secrets {
-        Secrets(config, resolved: resolvedIfPossible(config))
-    }
-
-    /// Keeps the variables if one has no value or needs the JVM. Validation reports the former.
-    private func resolvedIfPossible(_ config: [String: String]) -> [String: String] {
-        (try? variables.resolve(config)) ?? config
-    }
 }
 
 /// What a worker knows about a connector's plugin.

@@ -52,9 +52,10 @@ extension ConnectAPI {
         _ config: [String: String?], _ connects: Bool
     ) async throws(APIError) -> ConfigValidation {
         let given = config.compactMapValues { $0 }
-        let secrets = worker.environment.secrets(of: given)
         var body =
             try await callJava("validate", config, ["connects": .boolean(connects)]).map ?? [:]
+        let secrets = worker.environment.secrets(of: given)
+        let passwords = worker.environment.passwords(in: given, .java)
         var errors: [String] = []
         let entries = (body["configs"]?.array ?? []) + [Self.runtimeEntry(given)]
         body["configs"] = .array(
@@ -63,6 +64,11 @@ extension ConnectAPI {
                 let found = (value["errors"]?.array ?? []).compactMap(\.string).map(secrets.hide)
                 errors += found
                 value["errors"] = .array(found.map { .string($0) })
+                if let name = value["name"]?.string, given[name] != nil,
+                    let text = value["value"]?.string
+                {
+                    value["value"] = .string(passwords.shown(text, of: name))
+                }
                 fields["value"] = .map(value)
                 return .map(fields)
             })

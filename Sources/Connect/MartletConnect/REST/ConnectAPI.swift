@@ -55,7 +55,7 @@ final class ConnectAPI: Sendable {
         case .fence(let name): return try await fence(name)
         case .setTarget, .restart, .restartTask, .delete, .resetTopics:
             return try await control(route)
-        default: return try read(route)
+        default: return try await read(route)
         }
     }
 
@@ -76,18 +76,21 @@ final class ConnectAPI: Sendable {
             ]))
     }
 
-    private func read(_ route: APIRoute) throws(APIError) -> Reply {
+    private func read(_ route: APIRoute) async throws(APIError) -> Reply {
         switch route {
-        case .connectors(let expand): return Reply(body: connectors(expand))
+        case .connectors(let expand): return Reply(body: await connectors(expand))
         case .connector(let name):
             _ = try known(name)
+            await worker.learnPasswords(of: [name])
             return Reply(body: info(name))
         case .config(let name):
-            return Reply(body: APIBody.properties(Secrets.shown(try known(name))))
+            await worker.learnPasswords(of: [name])
+            let config = try known(name)
+            return Reply(
+                body: APIBody.properties(worker.passwords(in: config, of: name).shown(config)))
         case .tasks(let name):
-            _ = try known(name)
-            let configs = worker.update { $0.taskConfigs(of: name) ?? [] }
-            return Reply(body: APIBody.tasks(name, configs))
+            await worker.learnPasswords(of: [name])
+            return Reply(body: APIBody.tasks(name, try shownTasks(name)))
         case .status(let name):
             guard let body = status(name) else {
                 throw APIError(404, "No status found for connector \(name)")
@@ -111,7 +114,20 @@ final class ConnectAPI: Sendable {
         }
     }
 
-    private func connectors(_ expand: [String]) -> ConnectValue {
+    private func shownTasks(_ name: String) throws(APIError) -> [[String: String]] {
+        let current = try known(name)
+        let (applied, tasks) = worker.update {
+            ($0.appliedConfig(of: name), $0.taskConfigs(of: name) ?? [])
+        }
+        let connector = applied ?? current
+        return tasks.map { task in
+            worker.passwords(in: task.merging(connector) { $1 }, of: name)
+                .shown(task: task, of: connector)
+        }
+    }
+
+    private func connectors(_ expand: [String]) async -> ConnectValue {
+        if expand.contains("info") { await worker.learnPasswords(of: worker.update { $0.names }) }
         let names = worker.update { $0.names }
         guard !expand.isEmpty else { return .array(names.map { .string($0) }) }
         var all = ConnectMap()
@@ -126,7 +142,9 @@ final class ConnectAPI: Sendable {
 
     func info(_ name: String) -> ConnectValue {
         let kind = worker.profile(of: name)?.kind
-        return worker.update { APIBody.connector(name, $0, kind) }
+        return APIBody.connector(name, worker.update { $0 }, kind) {
+            worker.passwords(in: $0, of: name)
+        }
     }
 
     private func status(

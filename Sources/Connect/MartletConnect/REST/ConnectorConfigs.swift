@@ -92,6 +92,7 @@ extension ConnectAPI {
         if let error = choice.unrequestedMove(from: worker.profile(of: name)?.runtime) {
             throw APIError(400, error)
         }
+        try await rejectPlaceholders(in: config, old: old, choice.runtime)
         if first != nil, choice.runtime == .java {
             return ValidConfig(
                 name: name, config: config, choice: choice, isNew: old == nil, unknownKeys: [])
@@ -111,6 +112,24 @@ extension ConnectAPI {
         return ValidConfig(
             name: name, config: config, choice: choice, isNew: old == nil,
             unknownKeys: check.unknownKeys)
+    }
+
+    /// Throws 400 if a config would store the placeholder as a password.
+    private func rejectPlaceholders(
+        in config: [String: String], old: [String: String]?, _ runtime: ConnectorRuntime
+    ) async throws(APIError) {
+        let changed = config.filter { $1.contains(Secrets.placeholder) && $1 != old?[$0] }
+        guard !changed.isEmpty else { return }
+        let environment = worker.environment
+        let resolved = environment.resolvedIfPossible(config)
+        if runtime == .java { await environment.java?.learnPasswords(of: [resolved]) }
+        let keys = environment.passwords(in: resolved, runtime).withPlaceholder(in: changed)
+        guard !keys.isEmpty else { return }
+        throw APIError(
+            400,
+            "The password in \(keys.joined(separator: ", ")) is \(Secrets.placeholder), but the "
+                + "connector has no stored password that this could stand for. Submit the password "
+                + "itself")
     }
 
     /// Validates a config and stores it as the connector's.
@@ -159,7 +178,7 @@ extension ConnectAPI {
                 check.add(await ConnectionCheck.run { await plugin.checkConnection(resolved) })
             }
             return check
-        } catch { throw APIError(400, error.description) }
+        } catch { throw APIError(400, environment.secrets(of: given).hide(error.description)) }
     }
 
     /// Returns the errors in client overrides and topic creation rules, which would fail each task.

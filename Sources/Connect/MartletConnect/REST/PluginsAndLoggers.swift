@@ -16,7 +16,7 @@ extension ConnectAPI {
             }
             return Reply(body: try await java.call("keys", ["class": .string(name)]))
         case .validate(let name):
-            let config = try Self.properties(body, "the config")
+            var config = try Self.properties(body, "the config")
             let given = (config["connector.class"] ?? nil) ?? ""
             guard given.isEmpty || given.withoutSuffix.hasSuffix(name.withoutSuffix) else {
                 throw APIError(
@@ -24,11 +24,27 @@ extension ConnectAPI {
             }
             // A redacted password cannot authenticate. Storing the config restores it, and contacts
             // the external system then.
-            let isRedacted = config.values.contains { $0 == Secrets.placeholder }
+            let isRedacted = config.values.contains { $0?.contains(Secrets.placeholder) == true }
+            config.merge(restored(config.compactMapValues { $0 }).mapValues { $0 }) { $1 }
             let choice = worker.environment.choice(for: config.compactMapValues { $0 })
             return Reply(body: try await validation(of: config, choice, connects: !isRedacted).body)
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
+    }
+
+    /// Returns a config with the stored passwords of its connector, since a plugin may reject the
+    /// form of the placeholder. Another plugin might display them, so all must be the same.
+    private func restored(_ config: [String: String]) -> [String: String] {
+        guard let name = config["name"], let old = worker.update({ $0.config(of: name) }) else {
+            return config
+        }
+        let restored = Secrets.restored(config, from: old)
+        guard restored != config else { return config }
+        let uses = { PluginUse.all(in: $0, worker: self.worker.environment.settings.properties) }
+        let isSame =
+            Set(uses(old)).isSubset(of: uses(restored))
+            && worker.profile(of: name)?.runtime == worker.environment.choice(for: restored).runtime
+        return isSame ? restored : config
     }
 
     private typealias PluginRow = (name: String, type: String, version: String)

@@ -39,7 +39,7 @@ struct TaskRun: Sendable {
         context.countSkipped("\(failure.stage.rawValue), \(location())")
         guard errors.logsFailures else { return }
         let record = errors.logsRecords ? " (\(location()))" : ""
-        log.error("task \(id) skipped a record\(record): \(failure)")
+        log.error("task \(id) skipped a record\(secrets.hide("\(record): \(failure)"))")
     }
 }
 

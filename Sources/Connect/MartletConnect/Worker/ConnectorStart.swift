@@ -48,12 +48,12 @@ extension Worker {
     private func startNativeConnector(
         _ name: String, _ config: [String: String], _ number: UInt64
     ) async -> Duration? {
-        var secrets = Secrets(config, resolved: config)
+        var secrets = environment.secrets(of: config, resolved: config)
         var interval: Duration?
         var configs: [[String: String]]?
         do {
             let resolved = try environment.resolve(config)
-            secrets = Secrets(config, resolved: resolved)
+            secrets = environment.secrets(of: config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
             interval = try plugin.refreshInterval(resolved)
             let count = resolved["tasks.max"].flatMap { Int($0) } ?? 1

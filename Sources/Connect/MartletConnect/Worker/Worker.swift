@@ -241,11 +241,11 @@ final class Worker: Sendable {
     private func work(
         _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate
     ) async -> RunFailure? {
-        var secrets = Secrets(config, resolved: config)
+        var secrets = environment.secrets(of: config, resolved: config)
         let outcome = await result {
             try await environment.declared.waitWhileOutdated(id, run: run, in: self)
             let resolved = try environment.resolve(config)
-            secrets = Secrets(config, resolved: resolved)
+            secrets = environment.secrets(of: config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
             let task = try await taskRun(id, plugin.kind, resolved, secrets, run, gate)
             let outcome = await result { try await plugin.run(task) }
@@ -321,9 +321,9 @@ final class Worker: Sendable {
     private func setPaused(_ isPaused: Bool, _ run: UInt64) {
         guard let changed = runs.withLock({ $0[run] }) else { return }
         changed.gate.set(isPaused: isPaused)
-        guard isPaused else { return update { $0.taskIsRunning(run: run, isPaused: false) } }
-        // A Java task reports its own pause, between two of its writes.
+        // A Java task reports its own pause, between two of its writes, and its resumption.
         guard changed.runtime == .native else { return }
+        guard isPaused else { return update { $0.taskIsRunning(run: run, isPaused: false) } }
         Task {
             let lasts = await changed.gate.drain()
             update { if lasts() { $0.taskIsRunning(run: run, isPaused: true) } }
