@@ -102,7 +102,8 @@ extension Tool {
         return false
     }
 
-    private static func parse(_ arguments: [String]) throws(Failure) -> Invocation {
+    /// Returns the verb and the options of a command line.
+    package static func parse(_ arguments: [String]) throws(Failure) -> Invocation {
         var rest = arguments
         var specs = options
         var name = ""
@@ -123,20 +124,36 @@ extension Tool {
     }
 
     /// Finds the verb: the first argument that is neither an option nor an option's value. Options
-    /// shared by all verbs may precede it.
+    /// may precede it. They are read as that verb's, so that other verbs make none ambiguous.
     private static func findVerb(_ arguments: [String]) throws(Failure) -> (Int, Verb)? {
-        let specs = options + verbs.flatMap(\.options)
+        let found = verbs.compactMap { verb -> (Int, Verb)? in
+            guard let (index, isKnown) = firstOperand(arguments, options + verb.options), isKnown
+            else { return nil }
+            return arguments[index] == verb.name ? (index, verb) : nil
+        }
+        if let first = found.min(by: { $0.0 < $1.0 }) { return first }
+        guard let (index, _) = firstOperand(arguments, options + verbs.flatMap(\.options)) else {
+            return nil
+        }
+        guard let verb = verbs.first(where: { $0.name == arguments[index] }) else {
+            throw .usage("'\(arguments[index])' is not a command of \(name).")
+        }
+        return (index, verb)
+    }
+
+    /// Returns the index of the first operand, and whether `specs` has all options before it.
+    private static func firstOperand(
+        _ arguments: [String], _ specs: [OptionSpec]
+    ) -> (index: Int, isKnown: Bool)? {
         var index = 0
+        var isKnown = true
         while index < arguments.count {
             let argument = arguments[index]
-            if !argument.hasPrefix("-") {
-                guard let verb = verbs.first(where: { $0.name == argument }) else {
-                    throw .usage("'\(argument)' is not a command of \(name).")
-                }
-                return (index, verb)
-            }
-            let spec = ParsedOptions.spec(argument, in: specs, true)
-            if case .required = spec?.value { index += 1 }
+            guard argument.hasPrefix("-") else { return (index, isKnown) }
+            let name = String(argument.prefix { $0 != "=" })
+            let spec = ParsedOptions.spec(name, in: specs, true)
+            if spec == nil { isKnown = false }
+            if case .required = spec?.value, name == argument { index += 1 }
             index += 1
         }
         return nil

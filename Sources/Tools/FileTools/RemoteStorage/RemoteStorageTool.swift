@@ -45,7 +45,8 @@ enum RemoteStorageTool: Tool {
         .value(
             IncompleteSegments.option, label: "truncate|keep",
             help: "Required if objects are missing, short or archived: truncate ends a partition "
-                + "before them, and keep ends it at its last complete segment."),
+                + "before them, and keep ends it at its last complete segment."
+        ).abbreviated(to: "--inc"),
         .flag(
             "--new-plan",
             help: "Replace the store's cluster even if an earlier restore is incomplete or a "
