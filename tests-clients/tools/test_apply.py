@@ -141,8 +141,9 @@ def check_passwords_and_pruning(address, scram, folder):
     prune = ["--command-config", login, "--prune", "topics,configs,users,acls,quotas"]
     for topic in ("orders", "010"):
         run(address, "console-producer", "--topic", topic, "--reader-property", "parse.key=true", text="a\tb\n")
-    assert "--allow-data-loss 010,orders\nNothing was changed" in apply(scram, nothing, *prune, code=1)
-    apply(scram, nothing, *prune, "--allow-data-loss", "010,orders")
+    # Without its policy, `orders` only stops compacting.
+    assert "--allow-data-loss 010\nNothing was changed" in apply(scram, nothing, *prune, code=1)
+    apply(scram, nothing, *prune, "--allow-data-loss", "010")
     left = run(address, "apply", "--export")
     assert all(text in left for text in ("name: orders", "name: alice", "User:alice", "quotas: []"))
     assert not any(text in left for text in ("010", "cleanup.policy", "bob", "eve\n"))

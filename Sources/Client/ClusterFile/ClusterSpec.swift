@@ -3,8 +3,7 @@ import KafkaSecurity
 import KafkaText
 import NodeStatus
 
-/// The topics, broker configs, users, ACLs and quotas that a file describes or a cluster has. The
-/// line of an item that was read from a cluster is 0.
+/// The topics, broker configs, users, ACLs and quotas that files describe or a cluster has.
 package struct ClusterSpec: Sendable {
     /// A top-level key of the file.
     package enum Section: String, CaseIterable, Sendable {
@@ -13,16 +12,19 @@ package struct ClusterSpec: Sendable {
 
     /// The value of a config, a quota or a password.
     package struct Setting: Sendable {
-        /// Nil if the cluster does not reveal the value.
+        /// Nil if the cluster does not reveal the value, or if it is `missing`.
         package var value: String?
         /// Whether the value must not be printed.
         package var isSecret: Bool
-        package var line: Int
+        package var place: Place
+        /// Why an export's reference to a secret has no value. That is an error only if the secret
+        /// must be set.
+        var missing: ClusterFileError?
 
-        package init(_ value: String?, isSecret: Bool = false, line: Int = 0) {
+        package init(_ value: String?, isSecret: Bool = false, place: Place = .cluster) {
             self.value = value
             self.isSecret = isSecret
-            self.line = line
+            self.place = place
         }
     }
 
@@ -39,15 +41,19 @@ package struct ClusterSpec: Sendable {
     package struct Resource: Sendable {
         package var owner: Owner
         package var configs: [String: Setting]
-        package var line: Int
+        package var place: Place
         /// Nil if the file leaves it to the cluster, as for `replicationFactor`.
         package var partitions: Int32?
         package var replicationFactor: Int16?
+        /// The values that a cluster's topic has or would have without its own, as far as known.
+        package var inherited: [String: String] = [:]
+        /// Whether a partition of a cluster's topic has no leader.
+        package var isOffline = false
 
-        package init(_ owner: Owner, configs: [String: Setting] = [:], line: Int = 0) {
+        package init(_ owner: Owner, configs: [String: Setting] = [:], place: Place = .cluster) {
             self.owner = owner
             self.configs = configs
-            self.line = line
+            self.place = place
         }
     }
 
@@ -74,7 +80,9 @@ package struct ClusterSpec: Sendable {
         /// Nil to keep the count of an existing credential.
         package var iterations: Int32?
         package var password: Setting?
-        package var line = 0
+        package var place = Place.cluster
+        /// Whether the file leaves the user's mechanisms to the default.
+        var hasDefaultMechanism = false
 
         package init(_ account: Account, iterations: Int32?) {
             self.account = account
@@ -82,13 +90,15 @@ package struct ClusterSpec: Sendable {
         }
     }
 
-    /// The sections that are present, with their lines.
-    package var sections: [Section: Int] = [:]
+    /// The sections that are present, with their first places.
+    package var sections: [Section: Place] = [:]
     /// The ID of the only cluster to which the file may be applied, if it names one.
-    package var cluster: (id: String, line: Int)?
+    package var cluster: (id: String, place: Place)?
     package var resources: [Resource] = []
     package var credentials: [Credential] = []
-    package var acls: [(acl: ACL, line: Int)] = []
+    package var acls: [(acl: ACL, place: Place)] = []
+    /// The descriptions of the items whose unusual names are meant as written.
+    var verbatim = UTF8Set()
 
     package init() {}
 
@@ -108,10 +118,11 @@ package struct ClusterSpec: Sendable {
     }
 
     /// Returns whether a config is neither exported nor pruned. Throttles belong to a reassignment,
-    /// and `martlet.read.only` to a migration.
+    /// `martlet.read.only` to a migration, and `martlet.table.request` to `martlet tables`.
     static func isState(_ key: String) -> Bool {
         isManaged(key) || key.contains(".replication.throttled.") || key == "martlet.read.only"
             || key == "replica.alter.log.dirs.io.max.bytes.per.second"
+            || key == ConfigKey.martletTableRequest.name
     }
 }
 

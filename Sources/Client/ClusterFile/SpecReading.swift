@@ -6,28 +6,18 @@ extension ClusterSpec {
     /// Returns the value of a reference such as `${env:NAME}`, or throws if it has none.
     package typealias Resolver = (_ reference: String) throws(ConfigError) -> String
 
-    /// Parses a file and resolves its references.
+    /// Parses files, resolves their references, and joins their items.
     ///
     /// - Throws: the first fault.
-    package init(yaml: String, resolve: @escaping Resolver) throws(ClusterFileError) {
-        let root = try YAMLFields(
-            try YAMLValue.parse(yaml), "The file", Section.allCases.map(\.rawValue) + ["clusterId"])
+    package init(
+        files: [(name: String, yaml: String)], resolve: @escaping Resolver
+    ) throws(ClusterFileError) {
         var reader = SpecReader(resolve: resolve)
-        if let value = root["clusterId"] {
-            reader.spec.cluster = (try root.name("clusterId"), value.line)
-        }
-        for section in Section.allCases {
-            guard let value = root[section.rawValue] else { continue }
-            guard case .list(let items) = value.content else {
-                throw .init(
-                    value.line,
-                    "'\(section)' must be a list. Start each item with '- ', or write [] for none.")
+        for (name, yaml) in files {
+            reader.file = name
+            do throws(ClusterFileError) { try reader.read(try YAMLValue.parse(yaml)) } catch {
+                throw .init(reader.place(error.place.line), error.message)
             }
-            reader.spec.sections[section] = value.line
-            for item in items { try reader.read(item, of: section) }
-        }
-        guard !reader.spec.sections.isEmpty else {
-            throw .init(1, "The file is empty. Add topics, brokers, users, acls or quotas.")
         }
         self = reader.spec
     }
@@ -35,13 +25,49 @@ extension ClusterSpec {
 
 private struct SpecReader {
     let resolve: ClusterSpec.Resolver
+    var file = ""
     var spec = ClusterSpec()
-    /// The line of each item so far, by its description.
-    var lines = UTF8Dictionary<Int>()
+    /// The place of each item so far, by its description.
+    var places = UTF8Dictionary<Place>()
     var acls: Set<ACL> = []
 
-    mutating func read(_ item: YAMLValue, of section: ClusterSpec.Section) throws(ClusterFileError)
-    {
+    func place(_ line: Int) -> Place { Place(file: file, line: line) }
+
+    mutating func read(_ document: YAMLValue) throws(ClusterFileError) {
+        let sections = ClusterSpec.Section.allCases
+        // As in Compose files, keys that start with `x-` are a place for anchors.
+        let members = try document.members("The file").filter { !$0.key.hasPrefix("x-") }
+        let root = try YAMLFields(
+            YAMLValue(content: .map(members), line: document.line), "The file",
+            sections.map(\.rawValue) + ["clusterId"])
+        if let value = root["clusterId"] {
+            let id = try root.name("clusterId")
+            if let other = spec.cluster, other.id != id {
+                throw .init(
+                    value.line,
+                    "'clusterId' is \(id), but \(other.id) in \(other.place). Pass only the files "
+                        + "of one cluster.")
+            }
+            spec.cluster = (id, place(value.line))
+        }
+        guard sections.contains(where: { root[$0.rawValue] != nil }) else {
+            throw .init(1, "The file is empty. Add topics, brokers, users, acls or quotas.")
+        }
+        for section in sections {
+            guard let value = root[section.rawValue] else { continue }
+            guard case .list(let items) = value.content else {
+                throw .init(
+                    value.line,
+                    "'\(section)' must be a list. Start each item with '- ', or write [] for none.")
+            }
+            if spec.sections[section] == nil { spec.sections[section] = place(value.line) }
+            for item in items { try read(item, of: section) }
+        }
+    }
+
+    private mutating func read(
+        _ item: YAMLValue, of section: ClusterSpec.Section
+    ) throws(ClusterFileError) {
         switch section {
         case .topics: try topic(item)
         case .brokers: try broker(item)
@@ -72,7 +98,7 @@ private struct SpecReader {
 
     private mutating func quota(_ item: YAMLValue) throws(ClusterFileError) {
         let types = ClusterSpec.entityTypes
-        let fields = try YAMLFields(item, "A quota", types.map(\.key) + ["configs"])
+        let fields = try YAMLFields(item, "A quota", types.map(\.key) + ["configs", "verbatim"])
         var entity: [String: UTF8Key?] = [:]
         for (key, type) in types where fields[key] != nil {
             let name = try fields.name(key)
@@ -87,8 +113,11 @@ private struct SpecReader {
             let text = setting.value ?? ""
             guard let number = Double(text), number.isFinite, number > 0,
                 !text.lowercased().contains("x")
-            else { throw .init(setting.line, "'\(key)' must be a positive number without a unit.") }
+            else {
+                throw .init(setting.place, "'\(key)' must be a positive number without a unit.")
+            }
         }
+        try noteVerbatim("\(quota.owner)", fields)
         spec.resources.append(quota)
     }
 
@@ -96,7 +125,7 @@ private struct SpecReader {
         _ owner: ClusterSpec.Owner, _ fields: YAMLFields
     ) throws(ClusterFileError) -> ClusterSpec.Resource {
         try checkUnique("\(owner)", fields.line)
-        var resource = ClusterSpec.Resource(owner, line: fields.line)
+        var resource = ClusterSpec.Resource(owner, place: place(fields.line))
         for (key, line, value) in try fields["configs"]?.members("'configs'") ?? [] {
             guard !ClusterSpec.isManaged(key) else {
                 throw .init(line, "Martlet manages the config '\(key)' itself. Remove it.")
@@ -110,7 +139,7 @@ private struct SpecReader {
             } else {
                 parts = [try value.text("'\(key)'")]
             }
-            var setting = try setting(parts.joined(separator: ","), line)
+            var setting = try setting(parts.joined(separator: ","), line, of: "\(owner) \(key)")
             if owner.definition(key)?.isSensitive == true { setting.isSecret = true }
             resource.configs[key] = setting
         }
@@ -119,7 +148,7 @@ private struct SpecReader {
 
     private mutating func user(_ item: YAMLValue) throws(ClusterFileError) {
         let fields = try YAMLFields(
-            item, "A user", ["name", "password", "mechanisms", "iterations"])
+            item, "A user", ["name", "password", "mechanisms", "iterations", "verbatim"])
         let name = try fields.name("name")
         var mechanisms: [ClusterSpec.Mechanism] = []
         for value in try fields["mechanisms"]?.oneOrMore("'mechanisms'") ?? [] {
@@ -127,18 +156,23 @@ private struct SpecReader {
         }
         let iterations: Int32? = try fields["iterations"]?.integer("'iterations'", 4096...16384)
         var password: ClusterSpec.Setting?
-        if let value = fields["password"] { password = try self.password(value) }
+        if let value = fields["password"] { password = try self.password(value, of: name) }
         for mechanism in mechanisms.isEmpty ? ClusterSpec.Mechanism.allCases : mechanisms {
             var credential = ClusterSpec.Credential(.init(name, mechanism), iterations: iterations)
             credential.password = password
-            credential.line = item.line
+            credential.place = place(item.line)
+            credential.hasDefaultMechanism = mechanisms.isEmpty
+            try noteVerbatim("\(credential.account)", fields)
             try checkUnique("\(credential.account)", item.line)
             spec.credentials.append(credential)
         }
     }
 
-    private func password(_ value: YAMLValue) throws(ClusterFileError) -> ClusterSpec.Setting {
-        let password = try setting(try value.text("'password'"), value.line)
+    private func password(
+        _ value: YAMLValue, of user: String
+    ) throws(ClusterFileError) -> ClusterSpec.Setting {
+        let password = try setting(try value.text("'password'"), value.line, of: "password \(user)")
+        guard password.missing == nil else { return password }
         guard password.isSecret else {
             throw .init(
                 value.line,
@@ -154,7 +188,10 @@ private struct SpecReader {
     private mutating func acl(_ item: YAMLValue) throws(ClusterFileError) {
         let fields = try YAMLFields(
             item, "An ACL",
-            ["principal", "resource", "name", "pattern", "operations", "host", "permission"])
+            [
+                "principal", "resource", "name", "pattern", "operations", "host", "permission",
+                "verbatim",
+            ])
         let principal = try fields.name("principal")
         guard principal.utf8.contains(UInt8(ascii: ":")) else {
             throw .init(
@@ -174,12 +211,31 @@ private struct SpecReader {
             let acl = ACL(
                 permission ?? .allow, principal, try value.choice("An operation", \.name), resource,
                 name, pattern ?? .literal, host: host)
-            if acls.insert(acl).inserted { spec.acls.append((acl, item.line)) }
+            try noteVerbatim(acl.summary, fields)
+            if acls.insert(acl).inserted { spec.acls.append((acl, place(item.line))) }
+        }
+    }
+
+    private mutating func noteVerbatim(
+        _ item: String, _ fields: YAMLFields
+    ) throws(ClusterFileError) {
+        if try fields["verbatim"]?.flag("'verbatim'") == true { spec.verbatim.insert(item) }
+    }
+
+    /// Resolves a value. The reference that an export writes for the secret `subject` may lack one.
+    private func setting(
+        _ text: String, _ line: Int, of subject: String
+    ) throws(ClusterFileError) -> ClusterSpec.Setting {
+        do throws(ClusterFileError) { return try resolved(text, line) } catch {
+            guard ExportedSecret.isReference(text, to: subject) else { throw error }
+            var setting = ClusterSpec.Setting(nil, isSecret: true, place: place(line))
+            setting.missing = .init(place(line), error.message)
+            return setting
         }
     }
 
     /// Replaces each `${…}` by its value, which makes the setting a secret, and `$${` by `${`.
-    private func setting(_ text: String, _ line: Int) throws(ClusterFileError)
+    private func resolved(_ text: String, _ line: Int) throws(ClusterFileError)
         -> ClusterSpec.Setting
     {
         var result = [UInt8]()
@@ -203,12 +259,14 @@ private struct SpecReader {
                 rest = rest.dropFirst()
             }
         }
-        return .init(String(decoding: result, as: UTF8.self), isSecret: isSecret, line: line)
+        return .init(
+            String(decoding: result, as: UTF8.self), isSecret: isSecret, place: place(line))
     }
 
     private mutating func checkUnique(_ item: String, _ line: Int) throws(ClusterFileError) {
-        guard let first = lines.updateValue(line, forKey: item) else { return }
-        throw .init(line, "The \(item) is already listed in line \(first). Merge the two.")
+        guard let first = places.updateValue(place(line), forKey: item) else { return }
+        let other = first.file == file ? "line \(first.line)" : "\(first)"
+        throw .init(line, "The \(item) is already listed in \(other). Merge the two.")
     }
 }
 

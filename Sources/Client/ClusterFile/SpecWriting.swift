@@ -26,8 +26,26 @@ extension ClusterSpec {
     }
 }
 
+/// The references that an export writes in place of secrets.
+enum ExportedSecret {
+    /// Returns the variable for a secret. The export appends numbers to one that is taken.
+    static func variable(for subject: String) -> String {
+        subject.uppercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
+            .joined(separator: "_")
+    }
+
+    static func isReference(_ text: String, to subject: String) -> Bool {
+        guard let rest = text.droppingBytePrefix("${env:" + variable(for: subject)) else {
+            return false
+        }
+        return rest.last == "}" && rest.dropLast().allSatisfy { $0 == "_" || $0.isNumber }
+    }
+}
+
 /// Formats items as their lines.
 private struct SpecWriter {
+    private static let verbatim = "verbatim: true"
+
     private var variables: Set<String> = []
 
     mutating func resources(_ resources: [ClusterSpec.Resource]) -> [[String]] {
@@ -38,6 +56,7 @@ private struct SpecWriter {
             if let count = resource.replicationFactor {
                 lines.append("replicationFactor: \(count)")
             }
+            if resource.owner.probableMistake != nil { lines.append(Self.verbatim) }
             let configs = resource.configs.filter { !ClusterSpec.isState($0.key) }
             guard !configs.isEmpty else { return resource.owner.section == .topics ? lines : nil }
             lines.append("configs:")
@@ -58,10 +77,12 @@ private struct SpecWriter {
             }
             for (count, same) in counts.sorted(by: { $0.key < $1.key }) {
                 let names = same.map(\.account.mechanism.rawValue).sorted().joined(separator: ", ")
-                items.append([
+                var lines = [
                     "name: \(user.yaml)", "password: \(password)", "mechanisms: [\(names)]",
                     "iterations: \(count)",
-                ])
+                ]
+                if same[0].account.probableMistake != nil { lines.append(Self.verbatim) }
+                items.append(lines)
             }
         }
         return items
@@ -76,6 +97,7 @@ private struct SpecWriter {
             if acl.pattern == .prefixed { lines.append("pattern: prefixed") }
             if acl.host != ACL.wildcard { lines.append("host: \(acl.host.yaml)") }
             if acl.permission == .deny { lines.append("permission: deny") }
+            if acl.probableMistake != nil { lines.append(Self.verbatim) }
             return lines.joined(separator: "\n    ")
         }
         return groups.sortedByKey().map { lines, acls in
@@ -86,8 +108,7 @@ private struct SpecWriter {
 
     /// Returns a reference to a new environment variable that is named after `subject`.
     private mutating func reference(_ subject: String) -> String {
-        let base = subject.uppercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
-            .joined(separator: "_")
+        let base = ExportedSecret.variable(for: subject)
         var name = base
         while !variables.insert(name).inserted { name = "\(base)_\(variables.count)_\(name.count)" }
         return "${env:\(name)}"

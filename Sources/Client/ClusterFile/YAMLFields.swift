@@ -38,6 +38,14 @@ extension YAMLValue {
         return found
     }
 
+    func flag(_ what: String) throws(ClusterFileError) -> Bool {
+        let text = try text(what)
+        guard let flag = Bool(text.lowercased()) else {
+            throw .init(line, "\(what) must be true or false, not '\(text)'.")
+        }
+        return flag
+    }
+
     /// Returns the elements of a list that is not empty, or a single value as the only element.
     func oneOrMore(_ what: String) throws(ClusterFileError) -> [YAMLValue] {
         guard case .list(let values) = content else { return [self] }

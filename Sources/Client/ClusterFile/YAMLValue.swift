@@ -1,19 +1,6 @@
 import KafkaText
 import Yams
 
-/// A fault in a cluster file, or a change that the file requests and that is impossible.
-package struct ClusterFileError: Error, Equatable, Sendable {
-    /// The line, counted from 1.
-    package let line: Int
-    /// The cause and the remedy, in whole sentences. It never contains a secret.
-    package let message: String
-
-    package init(_ line: Int, _ message: String) {
-        self.line = line
-        self.message = message
-    }
-}
-
 /// A YAML value with its aliases and merge keys expanded. Scalars stay as they were written.
 struct YAMLValue {
     /// The maximum size of a document in bytes.
@@ -34,7 +21,7 @@ struct YAMLValue {
     var content: Content
     var line: Int
 
-    /// Parses a single document. An empty one is `null`.
+    /// Parses the only document that is not empty, or returns `null` if there is none.
     static func parse(_ text: String) throws(ClusterFileError) -> YAMLValue {
         guard text.utf8.count <= maxBytes else {
             throw .init(1, "The file is larger than the limit of \(maxBytes) bytes. Split it.")
@@ -46,9 +33,20 @@ struct YAMLValue {
                 yaml: masked.isEmpty ? "\n" : masked, resolver: .basic, encoding: .utf8)
             // The parser owns the anchors.
             defer { extendLifetime(parser) }
-            guard let root = try parser.singleRoot() else { return .init(content: .null, line: 1) }
             var expansion = Expansion()
-            return try expansion.value(root, depth: 1)
+            var found: YAMLValue?
+            while let root = try parser.nextRoot() {
+                let value = try expansion.value(root, depth: 1)
+                if case .null = value.content { continue }
+                guard found == nil else {
+                    throw ClusterFileError(
+                        value.line,
+                        "A second YAML document starts here. Merge it into the first, or pass it "
+                            + "as another file.")
+                }
+                found = value
+            }
+            return found ?? .init(content: .null, line: 1)
         } catch let error as ClusterFileError {
             throw error
         } catch {
@@ -202,13 +200,33 @@ extension ClusterFileError {
                     + (hasTab
                         ? "Indent with spaces instead of tabs."
                         : "Check the indentation, and quote values with special characters."))
-        case .composer(_, _, let mark, _)?:
-            self.init(mark.line, "A second YAML document starts here. Merge it into the first.")
         case .duplicatedKeysInMapping(let keys, let context)?:
             let key = (keys.first ?? "").replacingScalar(Expansion.star, with: "*")
-            self = .duplicate(key, context.mark.line)
+            self = .duplicate(key, Self.line(repeating: key, at: context.mark, in: text))
         default: self.init(1, "The file cannot be read as YAML. Save it as UTF-8.")
         }
+    }
+
+    /// Returns the line that repeats a key, of which Yams reports only the first occurrence. That
+    /// line is the result too if the keys of the mapping do not each start a line.
+    private static func line(repeating key: String, at first: Mark, in text: String) -> Int {
+        guard first.line > 0, first.column > 0 else { return 1 }
+        let indentation = first.column - 1
+        func startsWithKey(_ line: Substring.UTF8View) -> Bool {
+            guard line.prefix(indentation).allSatisfy(" -".utf8.contains) else { return false }
+            let rest = line.dropFirst(indentation)
+            return [key, "\"\(key)\"", "'\(key)'"].contains {
+                rest.starts(with: $0.utf8)
+                    && rest.dropFirst($0.utf8.count).first { $0 != UInt8(ascii: " ") }
+                        == UInt8(ascii: ":")
+            }
+        }
+        let lines = text[...].utf8.split(separator: 10, omittingEmptySubsequences: false)
+            .dropFirst(first.line - 1)
+        guard lines.first.map(startsWithKey) == true,
+            let index = lines.dropFirst().firstIndex(where: startsWithKey)
+        else { return first.line }
+        return index + 1
     }
 }
 

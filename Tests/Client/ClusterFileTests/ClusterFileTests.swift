@@ -1,13 +1,28 @@
+import KafkaConfig
 import Testing
 
 @testable import ClusterFile
 
-private func spec(_ yaml: String) throws(ClusterFileError) -> ClusterSpec {
-    try ClusterSpec(yaml: yaml) { _ in "hunter2" }
+/// Reads files, in which every reference has the same value.
+func spec(_ files: String...) throws(ClusterFileError) -> ClusterSpec {
+    try ClusterSpec(files: files.enumerated().map { ("file\($0 + 1)", $1) }) { _ in "hunter2" }
+}
+
+func plan(
+    _ current: ClusterSpec, _ wanted: String,
+    _ configure: (inout ClusterPlan.Options) -> Void = { _ in }
+) throws -> ClusterPlan {
+    var options = ClusterPlan.Options()
+    configure(&options)
+    return ClusterPlan(from: current, to: try spec(wanted), options)
+}
+
+func lines(_ plan: ClusterPlan) -> [String] {
+    plan.changes.map { (["\($0.sign) \($0.subject)"] + $0.details).joined(separator: "; ") }
 }
 
 private func fault(_ yaml: String) -> String {
-    do { _ = try spec(yaml) } catch { return "\(error.line): \(error.message)" }
+    do { _ = try spec(yaml) } catch { return "\(error.place.line): \(error.message)" }
     return "accepted"
 }
 
@@ -29,10 +44,14 @@ private func fault(_ yaml: String) -> String {
     @Test(arguments: [
         ("", "1: The file is empty"), ("topics: []\ntopic: []", "2: The file has the unknown key"),
         ("users: []\ntopics:", "2: 'topics' must be a list"),
-        ("topics: []\n---\nacls: []", "2: A second YAML document"),
+        ("topics: []\n---\nacls: []", "3: A second YAML document"),
         ("topics:\n\t- name: a", "2: Invalid YAML"), ("\n\u{1}", "2: The character"),
         ("\n\"\\U0010FFFD\"", "2: The character"), ("\ntopics: !x []", "2: YAML tags"),
-        ("topics:\n- name: a\n  name: b", "2: The key 'name' occurs"),
+        ("topics:\n- name: a\n  configs:\n    name: c\n  name: b", "5: The key 'name' occurs"),
+        ("topics: []\r\nacls: []\r\n'topics' : []", "3: The key 'topics' occurs"),
+        ("topics:\n- {name: a, name: b}\n- {name: c}", "2: The key 'name' occurs"),
+        ("x-a: 1", "1: The file is empty"), ("---\n---", "1: The file is empty"),
+        ("users:\n- {name: a, verbatim: 1}", "2: 'verbatim' must be true or false"),
         ("topics:\n- name: a\n- name: a", "3: The topic a is already listed in line 2"),
         ("topics:\n- name: a\n  partitions: 010", "3: 'partitions' must be an integer"),
         ("topics:\n- name: a\n  configs:\n    b:", "4: 'b' has no value"),
@@ -47,6 +66,32 @@ private func fault(_ yaml: String) -> String {
     func errorsNameTheLine(yaml: String, start: String) {
         let message = fault(yaml)
         #expect(message.hasPrefix(start) && !message.contains("hunter2"), "\(message)")
+    }
+
+    @Test(arguments: [
+        "---\ntopics: [{name: a, partitions: 1}]\n---",
+        "---\n# b\n---\ntopics: [{name: a, partitions: 1}]\n...\n",
+        "x-small: &small {partitions: 1}\ntopics: [{<<: *small, name: a}]",
+    ])
+    func emptyDocumentsAndPlacesForAnchorsAreSkipped(yaml: String) throws {
+        #expect(try spec(yaml).yaml == "topics:\n  - name: a\n    partitions: 1\n")
+    }
+
+    @Test func filesAreJoined() throws {
+        let joined = try spec("topics: [{name: a}]", "acls: []\ntopics: [{name: b}]")
+        #expect(
+            joined.resources.map { "\($0.owner) \($0.place)" } == [
+                "topic a file1, line 1", "topic b file2, line 2",
+            ])
+        #expect(joined.sections[.acls]?.file == "file2")
+        let first = "clusterId: x\ntopics: [{name: a}]"
+        for (second, message) in [
+            ("topics: [{name: a}]", "already listed in file1, line 2"), ("", "The file is empty"),
+            ("clusterId: y\nacls: []", "but x in file1, line 1"),
+        ] {
+            let error = try #require(throws: ClusterFileError.self) { try spec(first, second) }
+            #expect(error.place.file == "file2" && error.message.contains(message), "\(error)")
+        }
     }
 
     @Test func limitsHold() {
@@ -68,18 +113,6 @@ private func fault(_ yaml: String) -> String {
 }
 
 @Suite struct PlanTests {
-    private func plan(
-        _ current: ClusterSpec, _ wanted: String, _ configure: (inout ClusterPlan.Options) -> Void
-    ) throws -> ClusterPlan {
-        var options = ClusterPlan.Options()
-        configure(&options)
-        return ClusterPlan(from: current, to: try spec(wanted), options)
-    }
-
-    private func lines(_ plan: ClusterPlan) -> [String] {
-        plan.changes.map { (["\($0.sign) \($0.subject)"] + $0.details).joined(separator: "; ") }
-    }
-
     @Test func pruningSparesTheGracePeriodOfDeletedTopics() throws {
         let current = try spec(
             "brokers: [{id: default, configs: {martlet.remote.deleted.topic.retention.ms: 1}}]")
@@ -113,8 +146,75 @@ private func fault(_ yaml: String) -> String {
                 "- configs of topic a; segment.ms", "- topic b; with all its records",
                 "- user you SCRAM-SHA-256", "- acl allow \"User:*\" read on group g",
             ])
-        #expect(pruned.warnings.count == 8)
-        #expect(pruned.changes.compactMap(\.endangeredTopic) == ["b"])
+        #expect(pruned.warnings.count == 7)
+    }
+
+    @Test func pruningStaysWithinItsPrefixes() throws {
+        let current = try spec(
+            """
+            topics: [{name: a.1}, {name: a.2, configs: {segment.ms: 1}}, {name: b.1},
+              {name: b.2, configs: {segment.ms: 1}}, {name: c.1}]
+            brokers: [{id: 1, configs: {log.roll.ms: 1}}]
+            users: [{name: a.1, mechanisms: SCRAM-SHA-256}, {name: b.1}]
+            acls: [{principal: "User:b", resource: group, name: a., pattern: prefixed,
+                operations: read},
+              {principal: "User:a.1", resource: topic, name: a, pattern: prefixed,
+                operations: read},
+              {principal: "User:a.1", resource: topic, name: "*", operations: read},
+              {principal: "User:a.1", resource: cluster, operations: describe}]
+            quotas: [{user: a.1, configs: {a: 1}}, {user: b.1, clientId: a.1, configs: {a: 1}},
+              {clientId: a.1, configs: {a: 1}}, {user: <default>, clientId: a.1, configs: {a: 1}}]
+            """)
+        let wanted =
+            "{topics: [{name: a.2}, {name: b.2}], brokers: [{id: 1}], "
+            + "users: [], acls: [], quotas: []}"
+        let pruned = try plan(current, wanted) {
+            $0.pruning = Set(ClusterPlan.Pruning.allCases)
+            $0.prefixes = ["a.", "c.", "kafka"]
+        }
+        #expect(
+            pruned.changes.map(\.subject) == [
+                "configs of topic a.2", "topic a.1", "topic c.1", "configs of quota user=a.1",
+                "configs of quota clientId=a.1", "user a.1 SCRAM-SHA-256",
+                "acl allow User:b read on group prefix a.",
+            ])
+    }
+
+    @Test func anExportNeedsItsSecretsOnlyToSetThem() throws {
+        func unresolved(_ yaml: String) throws(ClusterFileError) -> ClusterSpec {
+            try ClusterSpec(files: [("file", yaml)]) { reference throws(ConfigError) in
+                throw .conflict("\(reference) has no value.")
+            }
+        }
+        var current = try spec(
+            """
+            brokers: [{id: 1, configs: {ssl.key.password: a}}]
+            users: [{name: a-b, iterations: 4096}, {name: a.b, iterations: 4096}]
+            """)
+        current.resources[0].configs["ssl.key.password"]?.value = nil
+        let export = try unresolved(current.yaml)
+        let unchanged = ClusterPlan(from: current, to: export, .init())
+        #expect(unchanged.changes.isEmpty && unchanged.problems.isEmpty)
+        var forcing = ClusterPlan.Options()
+        forcing.updatesSecrets = true
+        for (from, options) in [(current, forcing), (ClusterSpec(), .init())] {
+            let refused = ClusterPlan(from: from, to: export, options)
+            #expect(refused.changes.isEmpty)
+            #expect(refused.problems.count { $0.message.hasSuffix("has no value.") } == 3)
+        }
+        #expect(throws: ClusterFileError.self) {
+            try unresolved("users: [{name: a-b, password: '${env:TYPO}'}]")
+        }
+    }
+
+    @Test func aUserWithoutPasswordKeepsItsMechanisms() throws {
+        let current = try spec("users: [{name: a, mechanisms: SCRAM-SHA-512, iterations: 4096}]")
+        let kept = try plan(current, "users: [{name: a}]") { $0.pruning = [.users] }
+        #expect(kept.changes.isEmpty && kept.problems.isEmpty)
+        for users in ["{name: b}", "{name: a, mechanisms: SCRAM-SHA-256}"] {
+            let problem = try plan(current, "users: [\(users)]").problems.first
+            #expect(problem?.message.contains("cannot be created without 'password'") == true)
+        }
     }
 
     @Test func secretsChangeOnlyIfTheyDifferOrOnRequest() throws {

@@ -9,29 +9,47 @@ extension ToolGroup {
     package static let provisioning = ToolGroup("Provision a cluster", [ApplyCommand.self])
 }
 
-/// `martlet apply`: creates and updates topics, configs, users, ACLs and quotas from a YAML file.
+/// `martlet apply`: creates and updates topics, configs, users, ACLs and quotas from YAML files.
 enum ApplyCommand: Tool {
     static let name = "apply"
     static let summary = "Create and update topics, configs, users, ACLs and quotas from a file."
+    /// The exit code of `--check` if the cluster differs from the files.
+    private static let driftCode: Int32 = 2
+
     static let options: [OptionSpec] =
         ClientOptions.specs + [
-            .value("--file", "-f", label: "file", help: "The YAML file; - for standard input."),
+            .value(
+                "--file", "-f", label: "file",
+                help: "A YAML file; - for standard input. Repeat it for several files.",
+                isRepeatable: true),
             .flag("--export", help: "Print the cluster's current state as such a file."),
             .flag("--dry-run", help: "Print and validate the changes without applying them."),
+            .flag(
+                "--check",
+                help: "Like --dry-run, but exit with \(driftCode) if the cluster differs from the "
+                    + "files."),
             .value(
                 "--prune", label: "kind[,kind]",
-                help: "Delete the items that the file omits, of these kinds: topics, configs, "
+                help: "Delete the items that the files omit, of these kinds: topics, configs, "
                     + "users, acls, quotas."),
             .value(
+                "--prune-prefix", label: "prefix",
+                help: "Prune only the items whose names start with this prefix. Repeatable.",
+                isRepeatable: true),
+            .value(
                 "--allow-data-loss", label: "topic[,topic]",
-                help: "The topics that --prune may delete, or whose retention it may reset, "
-                    + "although they hold records."),
+                help: "The topics that may lose records, by their deletion or by a change of "
+                    + "configs."),
+            .flag(
+                "--assume-access",
+                help: "Change ACLs and prune users even if the cluster does not reveal whether "
+                    + "this user and the nodes keep their access."),
             .flag(
                 "--update-secrets",
                 help: "Also set the passwords and sensitive configs that cannot be compared."),
             .value(
                 "--wait", label: "seconds",
-                help: "How long to wait for the cluster, and for the brokers that the file needs.",
+                help: "How long to wait for the cluster, and for the brokers that the files need.",
                 default: "0"),
         ]
 
@@ -39,7 +57,12 @@ enum ApplyCommand: Tool {
         let options = invocation.options
         let action = try options.exactlyOne(of: ["--file", "--export"], "The command")
         try options.forbid(
-            "--export", with: ["--dry-run", "--prune", "--allow-data-loss", "--update-secrets"])
+            "--export",
+            with: [
+                "--dry-run", "--check", "--prune", "--prune-prefix", "--allow-data-loss",
+                "--assume-access", "--update-secrets",
+            ])
+        try options.forbid("--check", with: ["--update-secrets"])
         let wait = try options.integer("--wait", 0...86_400) ?? 0
         let cluster = try ClusterConnection(options)
         defer { cluster.session.close() }
@@ -47,27 +70,49 @@ enum ApplyCommand: Tool {
             console.write(try cluster.export(waiting: wait, console))
             return 0
         }
-        let path = try options.required("--file")
-        let text = try TextFile.read(path == "-" ? "/dev/stdin" : path)
+        let paths = options.values("--file")
+        let files = try paths.map { ($0, try TextFile.read($0 == "-" ? "/dev/stdin" : $0)) }
         do {
-            let wanted = try ClusterSpec(yaml: text, resolve: resolve)
+            let wanted = try ClusterSpec(files: files, resolve: resolve)
             var settings = ClusterPlan.Options()
-            settings.pruning = try pruning(options.value("--prune"), wanted, path)
+            settings.pruning = try pruning(options.value("--prune"), wanted, paths)
+            settings.prefixes = try prefixes(options)
             settings.updatesSecrets = options.has("--update-secrets")
             settings.user = cluster.user
             let expendable = options.value("--allow-data-loss")?.listParts().map(\.javaTrimmed)
+            let checks = options.has("--check")
             var run = ApplyRun(
-                path: path, wanted: wanted, options: settings, expendable: Set(expendable ?? []),
-                cluster: cluster, console: console)
-            return try run.run(waiting: wait, isDry: options.has("--dry-run")) ? 0 : 1
+                wanted: wanted, options: settings, expendable: Set(expendable ?? []),
+                assumesAccess: options.has("--assume-access"),
+                isDry: checks || options.has("--dry-run"), cluster: cluster, console: console)
+            return switch try run.run(waiting: wait) {
+            case .matches: 0
+            case .differs: checks ? driftCode : 0
+            case .refused: checks ? driftCode : failureCode
+            case .failed: failureCode
+            }
         } catch let error as ClusterFileError {
-            throw Failure("\(path), line \(error.line): \(error.message)")
+            throw Failure("\(error.place): \(error.message)")
         }
+    }
+
+    private static func prefixes(_ options: ParsedOptions) throws(Failure) -> [String] {
+        let prefixes = options.values("--prune-prefix")
+        guard prefixes.isEmpty || options.has("--prune") else {
+            throw .usage("--prune-prefix needs --prune.")
+        }
+        // An empty prefix, as from a variable that is not set, would prune everything.
+        if let bad = prefixes.first(where: { $0.isEmpty || $0.contains("*") || $0.contains(",") }) {
+            throw .usage(
+                "--prune-prefix takes the start of a name, such as 'billing.', not '\(bad)'. "
+                    + "Repeat the option for several prefixes.")
+        }
+        return prefixes
     }
 
     /// Parses `--prune`. A kind needs its section, so that a partial file deletes nothing.
     private static func pruning(
-        _ text: String?, _ wanted: ClusterSpec, _ path: String
+        _ text: String?, _ wanted: ClusterSpec, _ paths: [String]
     ) throws(Failure) -> Set<ClusterPlan.Pruning> {
         var kinds: Set<ClusterPlan.Pruning> = []
         for name in text?.split(separator: ",").map({ String($0).javaTrimmed }) ?? [] {
@@ -77,7 +122,8 @@ enum ApplyCommand: Tool {
             }
             if let section = ClusterSpec.Section(rawValue: name), wanted.sections[section] == nil {
                 throw Failure(
-                    "--prune \(name) needs the section '\(name)', which \(path) does not have.",
+                    "--prune \(name) needs the section '\(name)', which is missing from "
+                        + "\(paths.joined(separator: ", ")).",
                     remedy: "To delete all of them, write '\(name): []'.")
             }
             kinds.insert(kind)

@@ -3,47 +3,62 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// One application of a file: it compares, prints, validates, changes and verifies.
+/// One application of files: it compares, prints, validates, changes and verifies.
 struct ApplyRun {
-    /// The number of ACLs in one request.
-    private static let aclBatchSize = 5_000
+    enum Outcome {
+        /// The cluster matches the files, now or already.
+        case matches
+        /// A dry run has found changes that could be applied.
+        case differs
+        /// A change is impossible, or would lose records or access.
+        case refused
+        /// The cluster has rejected a change.
+        case failed
+    }
 
-    let path: String
+    /// The number of lost topics that are explained one by one.
+    private static let maxExplainedLosses = 10
+
     let wanted: ClusterSpec
     var options: ClusterPlan.Options
-    /// The topics whose records may be lost by pruning.
+    /// The names of the losses that the user permits.
     let expendable: Set<String>
+    /// Whether the user vouches for the access that cannot be checked.
+    let assumesAccess: Bool
+    let isDry: Bool
     let cluster: ClusterConnection
     let console: Console
 
-    /// Returns whether the cluster matches the file, or for a dry run, whether the file is valid.
-    mutating func run(waiting seconds: Int, isDry: Bool) throws -> Bool {
+    mutating func run(waiting seconds: Int) throws -> Outcome {
         try awaitBrokers(seconds)
         try checkClusterID()
         let current = try read()
         try comparePasswords(current)
-        let plan = ClusterPlan(from: current, to: wanted, options)
+        var plan = ClusterPlan(from: current, to: wanted, options)
+        let review = try cluster.retentionReview(of: plan, current)
+        let losses = plan.minimizeLosses(review, except: expendable)
         for change in plan.changes {
             console.print("\(change.sign) \(change.subject)")
             for detail in change.details { console.print("    \(detail)") }
         }
         console.flush()
         for warning in plan.warnings { console.error("Warning: \(warning)") }
-        for problem in plan.problems { report(problem.line, problem.message) }
+        for problem in plan.problems { report(problem.place, problem.message) }
         let invalid = plan.changes.count { $0.action.canBeValidated && !send($0, validates: true) }
-        guard try keepsRecords(plan), invalid == 0, plan.problems.isEmpty else {
+        let isSafe = try invalid == 0 && keepsRecords(losses) && plan.problems.isEmpty
+        guard try keepsAccess(plan, current, mayTest: isSafe && !isDry), isSafe else {
             console.error("Nothing was changed.")
-            return false
+            return invalid == 0 ? .refused : .failed
         }
         let count = plan.changes.count
         let changes = "\(count) change\(count == 1 ? "" : "s")"
         guard count > 0, !isDry else {
             console.print(count == 0 ? "No changes." : "Dry run: \(changes) not applied.")
-            return true
+            return count == 0 ? .matches : .differs
         }
         let applied = try apply(plan)
         console.print("Applied \(applied == count ? changes : "\(applied) of \(changes)").")
-        return applied == count
+        return applied == count ? .matches : .failed
     }
 
     /// Waits for the brokers that the file names, and for as many as its topics have replicas.
@@ -59,40 +74,77 @@ struct ApplyRun {
         }
         guard let broker = missing(ids) else { return }
         throw ClusterFileError(
-            broker.line,
+            broker.place,
             "The \(broker.owner) is not running; the live brokers are \(ids). Correct the ID, or "
                 + "add --wait.")
     }
 
     private func checkClusterID() throws {
-        guard let (id, line) = wanted.cluster else { return }
+        guard let (id, place) = wanted.cluster else { return }
         let found = try cluster.session.call { try await $0.describeCluster() }.clusterID
         guard found != id else { return }
         throw ClusterFileError(
-            line,
+            place,
             "The file is for the cluster \(id), not \(found). Correct --bootstrap-server or "
                 + "'clusterId'.")
     }
 
-    /// Returns false, and reports why, if pruning may delete records of a topic that the user has
-    /// not named. An omission is too weak a request: the file may be cut off or have a typo.
-    private func keepsRecords(_ plan: ClusterPlan) throws -> Bool {
-        let names = plan.changes.compactMap(\.endangeredTopic).filter { !expendable.contains($0) }
-        guard !names.isEmpty else { return true }
+    /// Returns false, and reports why, if a loss concerns a topic that is not empty. A file alone
+    /// is too weak a request: it may be cut off or have a typo.
+    private func keepsRecords(_ losses: [RecordLoss]) throws -> Bool {
+        let names = losses.filter(\.needsRecords).map(\.name)
         var filled: Set<String> = []
-        try cluster.retrying { filled = try cluster.topicsWithRecords(among: names) }
-        guard !filled.isEmpty else { return true }
-        report(
-            wanted.sections[.topics] ?? 1,
-            "Pruning would delete topics that hold records, or reset their retention. Complete the "
-                + "file, or add --allow-data-loss \(filled.sorted().joined(separator: ","))")
+        if !names.isEmpty {
+            try cluster.retrying { filled = try cluster.topicsWithRecords(among: names) }
+        }
+        let real = losses.filter { !$0.needsRecords || filled.contains($0.name) }
+        guard !real.isEmpty else { return true }
+        for loss in real.prefix(Self.maxExplainedLosses) { report(loss.place, loss.reason) }
+        let permitted = expendable.union(real.map(\.name)).sorted().joined(separator: ",")
+        console.error(
+            "The changes may delete records. Correct the file, or add --allow-data-loss "
+                + permitted)
         return false
     }
 
-    private func read() throws -> ClusterSpec {
-        let pruned = options.pruning.compactMap { ClusterSpec.Section(rawValue: $0.rawValue) }
-        return try cluster.state(for: wanted, all: Set(pruned))
+    /// Returns false, and reports why, if the user or the nodes may lose their access.
+    ///
+    /// - Parameter mayTest: whether a temporary ACL may show if the user is a super user.
+    private func keepsAccess(
+        _ plan: ClusterPlan, _ current: ClusterSpec, mayTest: Bool
+    ) throws -> Bool {
+        guard AccessReview.isNeeded(for: plan) else { return true }
+        let review = AccessReview(plan, from: current, to: wanted)
+        var facts = try cluster.accessFacts(acls: plan.aclBatches.isEmpty ? nil : current.acls)
+        var lockouts = review.lockouts(facts)
+        if !lockouts.isEmpty, facts.mayBeSuperUser {
+            facts.isSuperUser = true
+            let ofSuperUser = review.lockouts(facts)
+            if ofSuperUser != lockouts {
+                if !mayTest {
+                    console.error(
+                        "Warning: Changes to ACLs may remove the access of the user who runs this "
+                            + "command, unless it is in super.users. That is tested before they "
+                            + "are applied.")
+                }
+                facts.isSuperUser = try !mayTest || cluster.testsAsSuperUser()
+                lockouts = review.lockouts(facts)
+            }
+        }
+        var isSafe = true
+        for lockout in lockouts {
+            if !lockout.isCertain, assumesAccess {
+                console.error("Warning: \(lockout.place): \(lockout.message)")
+                continue
+            }
+            let remedy = " If you know that the access remains, add --assume-access."
+            report(lockout.place, lockout.message + (lockout.isCertain ? "" : remedy))
+            isSafe = false
+        }
+        return isSafe
     }
+
+    private func read() throws -> ClusterSpec { try cluster.state(for: wanted, pruning: options) }
 
     /// Authenticates with the passwords of existing credentials. If the listener offers only one
     /// mechanism, its result also counts for the user's other credential with that password.
@@ -121,37 +173,68 @@ struct ApplyRun {
     private func apply(_ plan: ClusterPlan) throws -> Int {
         let last = plan.changes.filter(plan.changesOwnPassword)
         let first = plan.changes.dropLast(last.count)
-        let additions = first.filter { $0.sign != "-" }
-        var applied = additions.count { $0.acl == nil && send($0) }
-        applied += createACLs(additions.filter { $0.acl != nil })
-        if applied == additions.count {
-            applied += first.count { $0.sign == "-" && send($0) }
-        }
-        guard applied == first.count else {
-            console.error("Correct the errors, and run the command again to apply the rest.")
-            return applied
+        let batches = plan.aclBatches
+        var applied = 0
+        for deletes in [false, true] {
+            let changes = first.filter { ($0.sign == "-") == deletes }
+            let made =
+                send(inOrder: changes.filter { $0.acl == nil })
+                + send(aclBatches: batches.filter { ($0[0].sign == "-") == deletes })
+            applied += made
+            guard made == changes.count else {
+                console.error("Correct the errors, and run the command again to apply the rest.")
+                return applied
+            }
         }
         try awaitVisibility()
         return applied + last.count { send($0) }
     }
 
-    /// Creates ACLs together, because the first one on a resource may deny access to all other
-    /// users. Returns the number that were created.
-    private func createACLs(_ changes: [ClusterPlan.Change]) -> Int {
-        var created = 0
-        for batch in changes.batches(of: Self.aclBatchSize) {
-            let rules = batch.compactMap(\.acl)
+    /// Returns the number of changes that were made. Changes of retention are safe
+    /// only in their order, so they end with the first that fails.
+    private func send(inOrder changes: [ClusterPlan.Change]) -> Int {
+        var isInOrder = true
+        return changes.count { change in
+            guard case .configure = change.action, change.concernsRecords else {
+                return send(change)
+            }
+            isInOrder = isInOrder && send(change)
+            return isInOrder
+        }
+    }
+
+    /// Creates or deletes ACLs together, because a part of them may deny the access that all of
+    /// them allow. Returns the number of changes that were made.
+    private func send(aclBatches batches: [[ClusterPlan.Change]]) -> Int {
+        var made = 0
+        for batch in batches {
+            let rules = batch.compactMap(\.acl).map(AccessRule.init)
+            let creates = batch[0].sign == "+"
             var results: [Result<Void, ClientError>] = []
             do {
                 try cluster.retrying {
-                    results = try cluster.session.call { try await $0.createACLs(rules) }
+                    results = try cluster.session.call {
+                        creates
+                            ? try await $0.createACLs(rules)
+                            : try await $0.deleteACLs(rules).map { $0.map { _ in } }
+                    }
                 }
-            } catch { report(batch[0].line, "Cannot create \(batch.count) ACLs: \(error.cause)") }
-            for (change, result) in zip(batch, results) {
-                if case .failure(let error) = result { report(change, error) } else { created += 1 }
+            } catch {
+                let verb = creates ? "create" : "delete"
+                report(batch[0].place, "Cannot \(verb) \(batch.count) ACLs: \(error.cause)")
             }
+            var accepted = 0
+            for (change, result) in zip(batch, results) {
+                if case .failure(let error) = result {
+                    report(change, error)
+                } else {
+                    accepted += 1
+                }
+            }
+            made += accepted
+            guard accepted == batch.count else { break }
         }
-        return created
+        return made
     }
 
     /// Waits until a broker reports the new state, so that the next command finds it.
@@ -168,7 +251,7 @@ struct ApplyRun {
             }
             guard !deadline.hasPassed else {
                 throw ClusterFileError(
-                    change.line,
+                    change.place,
                     "The cluster accepted the changes, but still differs in: \(change.subject) "
                         + "\(change.details.joined(separator: ", ")). Check the user's permission "
                         + "to describe it, and run the command again.")
@@ -202,17 +285,8 @@ struct ApplyRun {
         }
         let named = settings.filter { error.cause.contains($0.key) }
             .max { ($0.key.count, $0.key) < ($1.key.count, $1.key) }
-        report(named?.value.line ?? change.line, "\(change.subject): \(cause)")
+        report(named?.value.place ?? change.place, "\(change.subject): \(cause)")
     }
 
-    private func report(_ line: Int, _ message: String) {
-        console.error("\(path), line \(line): \(message)")
-    }
-}
-
-extension ClusterPlan.Change {
-    /// The ACL that the change creates, if it creates one.
-    fileprivate var acl: AccessRule? {
-        if case .createACL(let acl) = action { AccessRule(acl) } else { nil }
-    }
+    private func report(_ place: Place, _ message: String) { console.error("\(place): \(message)") }
 }

@@ -1,4 +1,5 @@
 import ClusterFile
+import KafkaConfig
 import KafkaSecurity
 import KafkaText
 import MartletClient
@@ -8,6 +9,9 @@ import ToolSupport
 struct ClusterConnection {
     /// How long metadata may take to reach a broker, in milliseconds.
     static let propagationTimeout = 30_000
+
+    /// How much of a topic is read.
+    enum TopicDetail { case nothing, layout, configs }
 
     let session: AdminSession
     private let settings: AdminSettings
@@ -32,6 +36,14 @@ struct ClusterConnection {
         case nil: settings.network.tls == nil ? "ANONYMOUS" : nil
         default: nil
         }
+    }
+
+    /// The SCRAM mechanism of the connection's password, if it has one.
+    var mechanism: ClusterSpec.Mechanism? {
+        if case .configured(let source)? = settings.network.sasl, case .settings = source.origin {
+            return nil
+        }
+        return settings.network.sasl.flatMap { .init(rawValue: $0.mechanism.rawValue) }
     }
 
     /// Returns whether a password authenticates; nil if the listener cannot verify it.
@@ -78,10 +90,9 @@ struct ClusterConnection {
         var scope = ClusterSpec()
         scope.resources = ids.map { .init(.broker($0)) }
         scope.resources.append(.init(.broker(nil)))
-        for section in ClusterSpec.Section.allCases { scope.sections[section] = 0 }
-        var state = try state(for: scope, all: Set(ClusterSpec.Section.allCases))
-        state.resources.removeAll {
-            if case .topic(let name) = $0.owner { name.hasPrefix("__") } else { false }
+        for section in ClusterSpec.Section.allCases { scope.sections[section] = .cluster }
+        let state = try state(for: scope, all: Set(ClusterSpec.Section.allCases)) {
+            $0.hasPrefix("__") ? .nothing : .configs
         }
         for case .quota(let entity) in state.resources.map(\.owner)
         where entity.values.contains(UTF8Key(ClusterSpec.defaultEntity)) {
@@ -94,29 +105,42 @@ struct ClusterConnection {
 
     /// Reads the part of the state that concerns `wanted`, which needs fewer permissions.
     ///
-    /// - Parameter all: the sections that are read completely.
-    /// - Throws: `ClusterFileError` with the line of the section that cannot be read.
-    func state(for wanted: ClusterSpec, all: Set<ClusterSpec.Section>) throws -> ClusterSpec {
+    /// - Throws: `ClusterFileError` with the place of the section that cannot be read.
+    func state(for wanted: ClusterSpec, pruning options: ClusterPlan.Options) throws -> ClusterSpec
+    {
+        let pruned = Set(options.pruning.compactMap { ClusterSpec.Section(rawValue: $0.rawValue) })
+        return try state(for: wanted, all: pruned) { name in
+            guard pruned.contains(.topics), options.covers(name) else { return .nothing }
+            return ClusterPlan.isInternal(name) ? .layout : .configs
+        }
+    }
+
+    /// - Parameters:
+    ///   - all: the sections that are read even if `wanted` lists none of their items.
+    ///   - unlisted: what to read of a topic that `wanted` does not list.
+    private func state(
+        for wanted: ClusterSpec, all: Set<ClusterSpec.Section>, unlisted: (String) -> TopicDetail
+    ) throws -> ClusterSpec {
         var state = ClusterSpec()
         for section in ClusterSpec.Section.allCases {
             let owners = wanted.resources.map(\.owner).filter { $0.section == section }
             let isListed =
                 !owners.isEmpty || section == .users && !wanted.credentials.isEmpty
                 || section == .acls && !wanted.acls.isEmpty
-            guard let line = wanted.sections[section], isListed || all.contains(section) else {
+            guard let place = wanted.sections[section], isListed || all.contains(section) else {
                 continue
             }
             do {
-                try retrying { try read(section, owners, all.contains(section), into: &state) }
-                state.sections[section] = 0
+                try retrying { try read(section, owners, unlisted, into: &state) }
+                state.sections[section] = .cluster
             } catch let error as ClientError {
                 let lacksAuthorizer = error.kafkaError == .securityDisabled
                 if lacksAuthorizer, !isListed { continue }
                 let message =
                     "Cannot read the cluster's \(section): \(error.cause)"
                     + (lacksAuthorizer ? ". Set authorizer.class.name on all nodes." : "")
-                guard line > 0 else { throw Failure(message) }
-                throw ClusterFileError(line, message)
+                guard place != .cluster else { throw Failure(message) }
+                throw ClusterFileError(place, message)
             }
         }
         return state
@@ -148,16 +172,18 @@ struct ClusterConnection {
     }
 
     private func read(
-        _ section: ClusterSpec.Section, _ owners: [ClusterSpec.Owner], _ readsAll: Bool,
-        into state: inout ClusterSpec
+        _ section: ClusterSpec.Section, _ owners: [ClusterSpec.Owner],
+        _ unlisted: (String) -> TopicDetail, into state: inout ClusterSpec
     ) throws {
         switch section {
-        case .topics: state.resources += try withConfigs(try topics(readsAll ? nil : Set(owners)))
-        case .brokers: state.resources += try withConfigs(owners.map { .init($0) })
+        case .topics:
+            let listed = Set(owners)
+            let found = try topics { listed.contains(.topic($0)) ? .configs : unlisted($0) }
+            state.resources += try found.map { try $0.get() }
+        case .brokers:
+            state.resources += try withConfigs(owners.map { .init($0) }).map { try $0.get() }
         case .users: state.credentials = try credentials()
-        case .acls:
-            let rules = try session.call { try await $0.describeACLs(AccessRule(pattern: nil)) }
-            state.acls = try rules.map { (try ACL($0), 0) }
+        case .acls: state.acls = try acls().map { ($0, .cluster) }
         case .quotas:
             let quotas = try session.call { try await $0.listClientQuotas([:]) }
             state.resources += quotas.map { entity, values in
@@ -168,41 +194,41 @@ struct ClusterConnection {
         }
     }
 
-    private func topics(_ owners: Set<ClusterSpec.Owner>?) throws -> [ClusterSpec.Resource] {
+    func acls() throws -> [ACL] {
+        try session.call { try await $0.describeACLs(AccessRule(pattern: nil)) }.map(ACL.init)
+    }
+
+    /// Returns the topics that the user may describe, or the errors of reading their configs.
+    func topics(
+        _ detail: (String) -> TopicDetail
+    ) throws -> [Result<ClusterSpec.Resource, ClientError>] {
         let found = try session.call { try await $0.describeTopics() }
-        return try found.sorted { $0.key < $1.key }.compactMap { name, result in
-            guard owners?.contains(.topic(name)) ?? true else { return nil }
+        var topics: [TopicDetail: [ClusterSpec.Resource]] = [:]
+        for (name, result) in found.sorted(by: { $0.key < $1.key }) where detail(name) != .nothing {
             let partitions = try result.get().partitions
             var topic = ClusterSpec.Resource(.topic(name))
             topic.partitions = Int32(partitions.count)
             // A partition has additional replicas while it is being reassigned.
             topic.replicationFactor = partitions.map { Int16(clamping: $0.replicas.count) }.min()
-            return topic
+            topic.isOffline = partitions.contains { $0.leader == nil }
+            topics[detail(name), default: []].append(topic)
         }
+        return try withConfigs(topics[.configs] ?? [])
+            + (topics[.layout] ?? []).map { .success($0) }
     }
 
-    /// Adds the configs that are set on each topic or broker itself.
-    private func withConfigs(_ resources: [ClusterSpec.Resource]) throws -> [ClusterSpec.Resource] {
+    /// Adds the configs that are set on each topic or broker itself, and those a topic inherits.
+    private func withConfigs(
+        _ resources: [ClusterSpec.Resource]
+    ) throws -> [Result<ClusterSpec.Resource, ClientError>] {
         try resources.batches(of: BulkLimits.topics).flatMap { batch in
             let names = batch.compactMap(\.owner.configResource)
             let found = try session.call {
                 try await $0.describeConfigs(names, includingSynonyms: true)
             }
-            return try zip(batch, names).map { resource, name in
-                guard let entries = try found[name]?.get() else {
-                    throw ClientError.malformedResponse("no configs for \(resource.owner)")
-                }
-                let source: ConfigEntry.Source =
-                    name.kind == .topic
-                    ? .topic : name.name.isEmpty ? .dynamicDefaultBroker : .dynamicBroker
-                var resource = resource
-                for entry in entries where entry.source == source {
-                    // A key also has this source if only its synonym is set.
-                    let own = entry.synonyms.first { $0.source == source }
-                    resource.configs[own?.name ?? entry.name] = .init(
-                        own?.value ?? entry.value, isSecret: entry.isSensitive)
-                }
-                return resource
+            return zip(batch, names).map { resource, name in
+                let missing = ClientError.malformedResponse("no configs for \(resource.owner)")
+                return (found[name] ?? .failure(missing)).map { resource.adding($0, of: name) }
             }
         }
     }
@@ -217,5 +243,32 @@ struct ClusterConnection {
                 }
             }
         }
+    }
+}
+
+extension ClusterSpec.Resource {
+    fileprivate func adding(_ entries: [ConfigEntry], of name: ConfigResource) -> Self {
+        let source: ConfigEntry.Source =
+            name.kind == .topic
+            ? .topic : name.name.isEmpty ? .dynamicDefaultBroker : .dynamicBroker
+        var resource = self
+        for entry in entries where entry.source == source {
+            // A key also has this source if only its synonym is set.
+            let own = entry.synonyms.first { $0.source == source }
+            resource.configs[own?.name ?? entry.name] = .init(
+                own?.value ?? entry.value, isSecret: entry.isSensitive)
+        }
+        for entry in entries where source == .topic {
+            guard entry.source == source else {
+                resource.inherited[entry.name] = entry.value
+                continue
+            }
+            // Only the first synonym has the unit of the topic's key.
+            let next = entry.synonyms.first { $0.source != source }
+            if next?.name == TopicConfigs.synonyms(entry.name).first?.name {
+                resource.inherited[entry.name] = next?.value
+            }
+        }
+        return resource
     }
 }

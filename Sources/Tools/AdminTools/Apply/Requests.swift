@@ -11,15 +11,6 @@ extension ClusterPlan.Action {
         }
     }
 
-    /// The configs that the action sets.
-    var settings: [String: ClusterSpec.Setting] {
-        switch self {
-        case .createTopic(_, let topic): topic.configs
-        case .configure(_, let changes): changes.compactMapValues { $0 }
-        default: [:]
-        }
-    }
-
     /// Sends the request. It also succeeds if an earlier attempt or another client has made the
     /// change, which the broker that was read may not have known yet.
     func send(_ admin: Admin, validateOnly: Bool) async throws(ClientError) {
@@ -63,9 +54,7 @@ extension ClusterPlan.Action {
             let configs = changes.mapValues { $0?.value.map(ConfigChange.set) ?? .delete }
             return Array(
                 try await admin.alterConfigs([name: configs], validateOnly: validateOnly).values)
-        case .createACL(let acl): return try await admin.createACLs([AccessRule(acl)])
-        case .deleteACL(let acl):
-            return try await admin.deleteACLs([AccessRule(acl)]).map { $0.map { _ in } }
+        case .createACL, .deleteACL: preconditionFailure("ACLs are sent in batches")
         case .setPassword(let account, let password, let iterations):
             let new = ScramCredential(
                 account.mechanism.scram, password: password, iterations: iterations)
