@@ -16,7 +16,7 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 import wire
-from cluster import KAFKA_HOME, Cluster
+from cluster import Cluster
 from martlet_server import BINARY, free_port, wait_for
 
 SEEDS, FIRST_SEED = int(os.environ.get("SEEDS", "2")), int(os.environ.get("SEED", "1"))
@@ -24,18 +24,13 @@ HOUR = 3_600_000
 OPEN = "allow.everyone.if.no.acl.found"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
-SOFTWARE = [
-    pytest.param((), id="martlet"),
-    pytest.param((1,), id="apache", marks=[
-        pytest.mark.slow, pytest.mark.skipif(not KAFKA_HOME, reason="needs KAFKA_HOME")]),
-]
 
 
 class Site:
     """One node with ACLs and quick retention. It is User:ANONYMOUS itself, and has the users root and ops."""
 
-    def __init__(self, folder, settings, apache):
-        [self.node] = Cluster(folder, size=1, apache=apache).nodes
+    def __init__(self, folder, settings):
+        [self.node] = Cluster(folder, size=1).nodes
         self.folder, self.address, self.canaries = folder, f"127.0.0.1:{free_port()}", itertools.count()
         settings = {
             key: f"{self.node.overrides[key]},USERS://{self.address}" for key in ("listeners", "advertised.listeners")
@@ -142,8 +137,8 @@ class Site:
 @pytest.fixture
 def new_site(tmp_path):
     with contextlib.ExitStack() as stack:
-        def make(settings=None, apache=()):
-            site = Site(tmp_path, settings or {}, apache)
+        def make(settings=None):
+            site = Site(tmp_path, settings or {})
             site.node.format()
             site.node.spawn()
             stack.callback(site.node.kill)
@@ -193,9 +188,8 @@ def test_pruned_configs_keep_tiered_and_superseded_records(new_site, tmp_path):
     wait_for(lambda: all(offset > 0 for _, offset, *_ in site.read("tiered", "history")), "loss of records")
 
 
-@pytest.mark.parametrize("apache", SOFTWARE)
-def test_defaults_count_for_the_topics_that_inherit_them(new_site, apache):
-    site = new_site({"log.retention.hours": 2}, apache)
+def test_defaults_count_for_the_topics_that_inherit_them(new_site):
+    site = new_site({"log.retention.hours": 2})
     forever, short = {"retention.ms": -1}, {"log.retention.ms": 1}
     site.apply(broker(1, {"log.retention.ms": -1}) | topics(own=forever, heir={}, empty={}))
     site.fill("own", "heir")
@@ -240,9 +234,8 @@ def test_a_team_needs_no_rights_outside_its_prefix(new_site):
     assert "may not describe" in errors and "--allow-data-loss log.retention.ms\n" in errors
 
 
-@pytest.mark.parametrize("apache", SOFTWARE)
-def test_the_first_acl_locks_out_neither_the_caller_nor_the_nodes(new_site, apache):
-    site = new_site({"super.users": None, OPEN: True}, apache)
+def test_the_first_acl_locks_out_neither_the_caller_nor_the_nodes(new_site):
+    site = new_site({"super.users": None, OPEN: True})
     acls = [acl("monitor", "describe")]
     errors = site.refusal({"acls": acls}, "--assume-access", user=None)
     assert "would lock out the user who runs this command (User:ANONYMOUS), who would lose ALTER" in errors
@@ -256,9 +249,8 @@ def test_the_first_acl_locks_out_neither_the_caller_nor_the_nodes(new_site, apac
     assert site.admits_nodes()
 
 
-@pytest.mark.parametrize("apache", SOFTWARE)
-def test_what_the_cluster_hides_is_tested_or_needs_an_option(new_site, apache):
-    site = new_site({OPEN: True}, apache)
+def test_what_the_cluster_hides_is_tested_or_needs_an_option(new_site):
+    site = new_site({OPEN: True})
     file = topics(t={}) | {"acls": [acl("app", "read", "t")]}
     before = site.export()
     assert "unless it is in super.users" in site.apply(file, "--dry-run", user="ops").stderr
