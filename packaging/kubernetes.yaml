@@ -9,6 +9,9 @@
 # Upgrade, one node after the other, the next when the replicas of the last one are in sync:
 #   kubectl set image statefulset/martlet martlet=martlet:VERSION
 #   kubectl rollout status statefulset/martlet
+#
+# A deleted pod keeps running for up to an hour while another node is down or a replica is behind. To stop it
+# anyway: kubectl exec POD -- kill 1
 apiVersion: v1
 kind: Service
 metadata:
@@ -86,7 +89,8 @@ spec:
     spec:
       # They would set MARTLET_PORT and others, which read like configuration.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 90
+      # An hour for the preStop hook, and 90 seconds for the shutdown.
+      terminationGracePeriodSeconds: 3690
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -118,15 +122,36 @@ spec:
             - {name: clients, containerPort: 9092}
             - {name: controllers, containerPort: 9093}
             - {name: metrics, containerPort: 9404}
+          # A rollback or a second upgrade deletes the highest pod even while another one is down.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - |
+                    get() { wget -q -Y off -O /dev/null "http://$1"; }
+                    is_safe() {
+                        for n in 0 1 2; do get "martlet-$n.martlet-nodes:9404/ready?in-sync&quorum" || return; done
+                        behind=$(martlet topics --bootstrap-server localhost:9092 --describe --under-replicated-partitions) &&
+                            [[ ! $behind ]]
+                    }
+                    # A node that is not ready stops at once, and so does one whose Service has been deleted.
+                    while get "localhost:9404/ready?in-sync" && [[ $(nslookup martlet-nodes 2>&1) == *Name:* ]] && ! is_safe; do
+                        echo "The pod is deleted, but the node waits until the others are in sync." > /proc/1/fd/1
+                        sleep 5
+                    done
           # Controllers listen from the first moment, clients are let in once the node serves.
           startupProbe:
             tcpSocket: {port: controllers}
             periodSeconds: 2
             failureThreshold: 60
+            terminationGracePeriodSeconds: 90
           livenessProbe:
             tcpSocket: {port: controllers}
             periodSeconds: 10
             failureThreshold: 6
+            terminationGracePeriodSeconds: 90
           readinessProbe:
             httpGet: {path: "/ready?in-sync", port: metrics}
             periodSeconds: 2

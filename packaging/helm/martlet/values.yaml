@@ -5,14 +5,19 @@ image:
   repository: martlet
   # The default is the chart's appVersion.
   tag: ""
+  # sha256:..., to pin the image.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
 # Replaces NAME. A release finds the volumes and Secrets of an earlier one only under the same NAME.
 fullnameOverride: ""
+# The label app.kubernetes.io/name, by default "martlet". It cannot change. Each alias of this chart in
+# a parent chart needs its own, and its own fullnameOverride.
+nameLabel: ""
 clusterDomain: cluster.local
-# From `martlet storage random-uuid`; it cannot change. The default is derived from the namespace and
-# NAME, so set it to tell apart installations that share both.
+# From `martlet storage random-uuid`; it cannot change. By default `helm install` generates one and keeps
+# it. Set it for Argo CD and `helm template`, which derive it from the namespace and NAME.
 clusterId: ""
 
 # Keys of server.properties for all nodes. A change restarts them one by one.
@@ -20,6 +25,18 @@ clusterId: ""
 config: {}
 #  log.retention.hours: 24
 #  martlet.table.warehouse: s3://bucket/tables
+
+# Keeps a node from stopping while another one is down or behind, in upgrades, rollbacks and drains.
+restartGuard:
+  # false lets nodes stop at once, also those that are already waiting. It restarts no node by itself.
+  enabled: true
+  # How long an upgrade waits for healthy nodes before it fails.
+  checkSeconds: 120
+  # How long a deleted pod keeps running while it waits. Kubernetes then stops it in any case.
+  waitSeconds: 86400
+
+# Pods that start without their node, for offline commands, such as [broker-1] or [controller-0].
+maintenance: []
 
 brokers:
   # Broker N is the pod NAME-broker-N. An upgrade that would remove one with replicas fails.
@@ -33,7 +50,9 @@ brokers:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 2Gi}
   # Any of: annotations, labels, env, volumes, volumeMounts, nodeSelector, affinity, tolerations,
-  # topologySpreadConstraints (by default, nodes prefer different hosts and zones), priorityClassName.
+  # topologySpreadConstraints (by default, nodes prefer different hosts and zones), priorityClassName,
+  # initContainers and sidecars. A container without a securityContext gets a restricted one. It may
+  # mount the volumes `data` and `tmp`.
   pod: {}
 
 controllers:
@@ -58,17 +77,18 @@ rack:
   label: topology.kubernetes.io/zone
 
 # Switching tls or sasl on or off needs an outage, because nodes with different settings cannot
-# connect: upgrade, and delete all pods of the nodes at once. Switching one off also needs this:
+# connect: upgrade with restartGuard.enabled=false, and delete all pods of the nodes at once. Switching
+# one off also needs this:
 allowSecurityRemoval: false
 
 tls:
-  # Encrypts all Kafka listeners and the console. Without sasl, nodes authenticate to each other with
-  # their certificate. They load a renewed one without a restart.
+  # Encrypts all Kafka listeners, the console and, with sasl, Connect's API. Without sasl, nodes
+  # authenticate to each other with their certificate. They load a renewed one without a restart.
   # By default the chart creates a CA (ca.crt in the Secret NAME-ca) and a certificate for ten years.
   enabled: false
   # A Secret with tls.crt, tls.key and ca.crt. The certificate serves as server and client, and must
-  # cover NAME, *.NAME-broker, *.NAME-controller and NAME-console, each followed by
-  # .NAMESPACE.svc.CLUSTER-DOMAIN, and *.EXTERNAL-DOMAIN.
+  # cover NAME, *.NAME-broker, *.NAME-controller, NAME-console, NAME-connect and *.NAME-connect, each
+  # followed by .NAMESPACE.svc.CLUSTER-DOMAIN, and *.EXTERNAL-DOMAIN. Tools in a pod use localhost.
   existingSecret: ""
   # Or an issuer of cert-manager that provides ca.crt, such as {kind: ClusterIssuer, name: private-ca}.
   issuerRef: {}
@@ -115,7 +135,7 @@ provisioning:
   #  users: [{name: alice, password: "${env:ALICE}"}]
   #  acls: [{principal: "User:alice", resource: topic, name: orders, operations: [read, write]}]
 
-# The pods of that Job, of the check before a scale-down, and of `helm test`.
+# The pods of that Job, of the checks before an upgrade, and of `helm test`. They take no sidecars.
 jobs:
   resources:
     requests: {cpu: 50m, memory: 64Mi}
@@ -123,13 +143,29 @@ jobs:
   pod: {}
   #  env: [{name: ALICE, valueFrom: {secretKeyRef: {name: users, key: alice}}}]
 
-# Connect workers, with their REST API at http://NAME-connect:8083. With sasl, the API requires the
-# password of `admin`, and connectors act as that user unless they override sasl.jaas.config.
+# Connect workers, with their REST API at NAME-connect:8083. With sasl, the API requires the password
+# of `admin`, and connectors act as that user unless they override sasl.jaas.config. With both sasl and
+# tls, it uses HTTPS.
 connect:
   enabled: false
   replicas: 2
-  # Uses the image's -java variant. Mount the plugins at /opt/connectors with pod.volumeMounts.
+  # Uses the image's -java variant, which loads the plugins in /opt/connectors.
   java: false
+  # An image that is built on Martlet's. The defaults are image.repository, and image.tag with -java
+  # appended for `java`.
+  image:
+    repository: ""
+    tag: ""
+    digest: ""
+  # Directories to copy from other images, which must have `cp`, to /opt/connectors/NAME.
+  plugins: []
+  #  - {name: jdbc, image: "registry.example.com/jdbc-plugin:10.8", path: /plugin}
+  # By default, workers use the namespace's default account.
+  serviceAccount:
+    # Creates the account, by default as NAME-connect.
+    create: false
+    name: ""
+    annotations: {}
   # Keys of the workers' config.
   config: {}
   resources:
@@ -158,7 +194,7 @@ console:
   pod: {}
 
 monitoring:
-  # Opens the nodes' port 9404, which has no authentication, in the network policy.
+  # Opens port 9404 of nodes and Connect workers, which has no authentication, in the network policy.
   enabled: false
   # Both need the Prometheus Operator. The alert rules assume one cluster for each Prometheus.
   serviceMonitor: false

@@ -1,9 +1,6 @@
 #!/bin/bash
 # Fails an upgrade that would remove a broker with replicas.
 
-# Only a negative response proves that there is no pod: a timeout does not.
-is_absent() { [[ $(nslookup -type=a "$1." 2>&1) == *NXDOMAIN* ]]; }
-
 # Argo CD runs this before the first installation too.
 if is_absent "$BROKER_DOMAIN"; then exit 0; fi
 if ! topics=$(as_node topics --describe); then

@@ -4,7 +4,7 @@ client_properties SCRAM-SHA-512 > /tmp/client.properties
 scheme=http
 if [[ $PROTOCOL == *SSL ]]; then
     scheme=https
-    follow_keystore
+    follow_tls_secret kill "$MAIN_PID"
     printf '%s\n' ssl.keystore.{type=PEM,location=/tmp/keystore.pem} > /tmp/listener.properties
     set -- --listener-config /tmp/listener.properties "$@"
 fi

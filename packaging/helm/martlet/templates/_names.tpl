@@ -8,7 +8,7 @@
 
 {{/* Takes (list $ COMPONENT). An empty component selects all pods of the release. */}}
 {{- define "martlet.selector" -}}
-app.kubernetes.io/name: martlet
+app.kubernetes.io/name: {{ (first .).Values.nameLabel | default "martlet" | quote }}
 app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
 {{- with last . }}
 app.kubernetes.io/component: {{ . }}
@@ -32,9 +32,34 @@ labels:
 broker{{ if .Values.controllers.dedicated }} controller{{ end }}
 {{- end }}
 
-{{/* Derived, so that it is stable without `lookup`. The last character has only two significant bits. */}}
+{{/*
+The annotations of the claims that this release or an earlier one under the same name has created, as JSON.
+It is empty if there are none, and has the key `unknown` if the tool cannot look them up.
+*/}}
+{{- define "martlet.storedIdentity" -}}
+{{- $name := include "martlet.name" . }}
+{{- $claims := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $stored := ternary (dict "unknown" true) (dict) (empty $claims) }}
+{{- range $claims.items }}
+{{- if regexMatch (printf "^data-%s-(broker|controller)-[0-9]+$" $name) .metadata.name }}
+{{- $_ := merge $stored (.metadata.annotations | default dict) (dict "claim" .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-broker")) }}
+{{- $_ := merge $stored (.metadata.annotations | default dict) (dict "claim" (printf "data-%s-broker-0" $name)) }}
+{{- end }}
+{{- toJson $stored }}
+{{- end }}
+
+{{/*
+Random only if the installation is certainly new, so include it once. Otherwise, an ID that is neither set nor
+stored is derived from the names. The last character has only two significant bits.
+*/}}
 {{- define "martlet.clusterId" -}}
-{{- .Values.clusterId | default (print (print .Release.Namespace "/" (include "martlet.name" .) | sha256sum | trunc 21) "A") -}}
+{{- $stored := include "martlet.storedIdentity" . | fromJson }}
+{{- $derived := print .Release.Namespace "/" (include "martlet.name" .) | sha256sum | trunc 21 }}
+{{- $fallback := ternary (randAlphaNum 21) $derived (and .Release.IsInstall (empty $stored)) }}
+{{- coalesce .Values.clusterId (get $stored "martlet/cluster-id") (print $fallback "A") -}}
 {{- end }}
 
 {{- define "martlet.quorum" -}}
@@ -57,13 +82,23 @@ broker{{ if .Values.controllers.dedicated }} controller{{ end }}
 {{- define "martlet.hosts" -}}
 {{- $name := include "martlet.name" . }}
 {{- $domain := include "martlet.domain" . }}
-{{- range list $name (print $name "-console") }}
+{{- range list $name (print $name "-console") (print $name "-connect") }}
 {{- . }} {{ . }}.{{ $.Release.Namespace }} {{ . }}.{{ $.Release.Namespace }}.svc {{ . }}.{{ $domain }} {{ end -}}
-*.{{ $name }}-broker.{{ $domain }} *.{{ $name }}-controller.{{ $domain }} localhost
+*.{{ $name }}-broker.{{ $domain }} *.{{ $name }}-controller.{{ $domain }} *.{{ $name }}-connect.{{ $domain }} localhost
 {{- with .Values.external.domain }} *.{{ . }}{{ end }}
 {{- end }}
 
 {{/* A generated certificate is immutable, so other host names need another Secret. */}}
 {{- define "martlet.tlsSuffix" -}}
 tls{{ if not .Values.tls.issuerRef }}-{{ include "martlet.hosts" . | sha256sum | trunc 8 }}{{ end }}
+{{- end }}
+
+{{/* `helm upgrade --reuse-values` omits the defaults that an older chart lacked, so these have their own. */}}
+{{- define "martlet.restartGuard" -}}
+{{- mergeOverwrite (dict "enabled" true "checkSeconds" 120 "waitSeconds" 86400) (.Values.restartGuard | default dict) | toJson }}
+{{- end }}
+
+{{/* A reference to an image. Takes a dictionary with repository, tag and digest. */}}
+{{- define "martlet.image" -}}
+{{ .repository }}{{ with .tag }}:{{ . }}{{ end }}{{ with .digest }}@{{ . }}{{ end }}
 {{- end }}

@@ -57,13 +57,18 @@
 {{- include "martlet.properties" (merge $defaults $fixed) | trim }}
 {{- end }}
 
-{{/* The fields that a node adds to "martlet.pod". Takes (list $ POOL). */}}
+{{/* The fields that a node adds to "martlet.pod". Takes (list $ POOL CLUSTER-ID). */}}
 {{- define "martlet.nodePod" -}}
 {{- $ := first . }}
-{{- $pool := last . }}
+{{- $pool := index . 1 }}
+{{- $name := include "martlet.name" $ }}
+{{- $shutdownSeconds := 90 }}
 {{- $isBroker := eq $pool "broker" -}}
-serviceAccountName: {{ include "martlet.name" $ }}
-terminationGracePeriodSeconds: 90
+serviceAccountName: {{ $name }}
+terminationGracePeriodSeconds: {{ add $shutdownSeconds (include "martlet.restartGuard" $ | fromJson).waitSeconds }}
+volumes:
+  # A rollback to an older chart deletes it before these pods.
+  - {name: nodes, configMap: {name: {{ $name }}-nodes, optional: true}}
 topologySpreadConstraints:
   {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
   - maxSkew: 1
@@ -76,7 +81,11 @@ container:
   env:
     - {name: POOL, value: {{ $pool }}}
     - {name: FIRST_NODE_ID, value: "{{ ternary 0 9000 $isBroker }}"}
-    - {name: CLUSTER_ID, value: {{ include "martlet.clusterId" $ | quote }}}
+    - {name: CLUSTER_ID, value: {{ last . | quote }}}
+    {{- if $.Values.clusterId }}
+    - {name: IS_CLUSTER_ID_SET, value: "true"}
+    {{- end }}
+    - {name: UNGUARDED, value: {{ $name }}-unguarded.{{ include "martlet.domain" $ }}}
     {{- /* Not in the ConfigMap, which would change even if the StatefulSet is rejected. */}}
     - {name: MARTLET_CONTROLLER_QUORUM_VOTERS, value: {{ include "martlet.voters" $ | quote }}}
     {{- if and $isBroker $.Values.rack.enabled }}
@@ -104,19 +113,26 @@ container:
     - {name: client, containerPort: 9092}
     - {name: internal, containerPort: 9094}
     {{- end }}
+  lifecycle:
+    preStop:
+      exec:
+        command: {{- include "martlet.command" (list $ (list "pool" "await-turn")) | nindent 10 }}
   # Recovering large logs may take long.
   startupProbe:
     httpGet: {path: /health, port: metrics}
     periodSeconds: 2
     failureThreshold: 1800
+    terminationGracePeriodSeconds: {{ $shutdownSeconds }}
   livenessProbe:
     httpGet: {path: /health, port: metrics}
     timeoutSeconds: 5
     failureThreshold: 6
+    terminationGracePeriodSeconds: {{ $shutdownSeconds }}
   readinessProbe:
     httpGet: {path: "/ready?in-sync", port: metrics}
     periodSeconds: 2
     timeoutSeconds: 5
   volumeMounts:
     - {name: data, mountPath: /var/lib/martlet}
+    - {name: nodes, mountPath: /etc/nodes, readOnly: true}
 {{- end }}

@@ -1,13 +1,13 @@
 {{/*
-The metadata and spec of a pod with one container. Takes a dictionary:
+The metadata and spec of a pod. Takes a dictionary:
   root, component
   values     the component's values, with `resources` and `pod`
-  script     the name of a script in files/; args: its arguments
+  scripts    the names of the scripts in files/ that it runs; args: their arguments
   passwords  the users whose password it receives
   tlsKeys    the keys of the TLS Secret that it receives
   config     the text of its ConfigMap, NAME-COMPONENT, if it has one
   optional   whether it may start before the Secrets exist
-  variant    a suffix of the image's tag
+  image      its image, if that is not the chart's
   extra      fields of the spec, and under `container` those of the container
 */}}
 {{- define "martlet.pod" -}}
@@ -19,6 +19,7 @@ The metadata and spec of a pod with one container. Takes a dictionary:
 {{- $container := $extra.container | default dict }}
 {{- $optional := .optional | default false }}
 {{- $annotations := merge (dict) ($pod.annotations | default dict) }}
+{{- if or $pod.sidecars $pod.initContainers }}{{ $_ := merge $annotations (dict "kubectl.kubernetes.io/default-container" "martlet") }}{{ end }}
 {{- with .config }}{{ $_ := set $annotations "checksum/config" (sha256sum .) }}{{ end -}}
 metadata:
   labels:
@@ -41,19 +42,19 @@ spec:
     fsGroupChangePolicy: OnRootMismatch
     seccompProfile: {type: RuntimeDefault}
   imagePullSecrets: {{ toJson $.Values.image.pullSecrets }}
-  {{- with merge (omit $pod "annotations" "labels" "env" "volumes" "volumeMounts") (omit $extra "container") }}
+  {{- $listed := omit $pod "annotations" "labels" "env" "volumes" "volumeMounts" "initContainers" "sidecars" }}
+  {{- with merge $listed (omit $extra "container" "initContainers" "volumes") }}
   {{- toYaml . | nindent 2 }}
+  {{- end }}
+  {{- with concat ($extra.initContainers | default list) ($pod.initContainers | default list) }}
+  initContainers: {{- include "martlet.containers" . | nindent 4 }}
   {{- end }}
   containers:
     - name: martlet
-      image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}{{ .variant }}"
+      {{- $image := merge (dict) $.Values.image (dict "tag" $.Chart.AppVersion) }}
+      image: {{ .image | default (include "martlet.image" $image) | quote }}
       imagePullPolicy: {{ $.Values.image.pullPolicy }}
-      command:
-        - bash
-        - -c
-        - |
-          {{- print ($.Files.Get "files/common.sh") ($.Files.Get (printf "files/%s.sh" .script)) | nindent 10 }}
-        - {{ .script }}
+      command: {{- include "martlet.command" (list $ .scripts) | nindent 8 }}
       args: {{ toJson (.args | default list) }}
       env:
         - {name: BOOTSTRAP, value: {{ $name }}.{{ include "martlet.domain" $ }}}
@@ -73,10 +74,7 @@ spec:
         {{- end }}
       resources: {{- toYaml .values.resources | nindent 8 }}
       terminationMessagePolicy: FallbackToLogsOnError
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
+      securityContext: {{- include "martlet.containerSecurity" . | nindent 8 }}
       {{- with omit $container "env" "volumeMounts" }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
@@ -91,6 +89,9 @@ spec:
         {{- with concat ($container.volumeMounts | default list) ($pod.volumeMounts | default list) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+    {{- with $pod.sidecars }}
+    {{- include "martlet.containers" . | nindent 4 }}
+    {{- end }}
   volumes:
     # It holds keys and passwords, which must not reach the host's disk.
     - {name: tmp, emptyDir: {medium: Memory}}
@@ -107,7 +108,7 @@ spec:
           - {key: {{ . }}, path: {{ . }}}
           {{- end }}
     {{- end }}
-    {{- with $pod.volumes }}
+    {{- with concat ($extra.volumes | default list) ($pod.volumes | default list) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 {{- end }}
@@ -119,10 +120,46 @@ spec:
 {{- end }}
 {{- end }}
 
-{{/* The fields that an HTTP service adds to "martlet.pod". Takes its port. */}}
-{{- define "martlet.servicePod" -}}
-container:
-  ports: [{name: http, containerPort: {{ . }}}]
-  readinessProbe: {tcpSocket: {port: http}, periodSeconds: 2}
-terminationGracePeriodSeconds: 60
+{{/* A command that runs common.sh and other scripts of files/ as one. Takes (list $ NAMES). */}}
+{{- define "martlet.command" -}}
+{{- $ := first . -}}
+- bash
+- -c
+- |
+  {{- range prepend (last .) "common" }}
+  {{- $.Files.Get (printf "files/%s.sh" .) | trim | nindent 2 }}
+  {{- end }}
+- {{ last (last .) }}
+{{- end }}
+
+{{- define "martlet.containerSecurity" -}}
+allowPrivilegeEscalation: false
+readOnlyRootFilesystem: true
+capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* A list of additional containers. One without a securityContext gets that of the main container. */}}
+{{- define "martlet.containers" -}}
+{{- $containers := deepCopy . }}
+{{- range $containers }}
+{{- if not (hasKey . "securityContext") }}
+{{- $_ := set . "securityContext" (include "martlet.containerSecurity" . | fromYaml) }}
+{{- end }}
+{{- end }}
+{{- toYaml $containers }}
+{{- end }}
+
+{{/* Fails if a value holds a number that Helm has rounded. Takes (list PATH VALUE). */}}
+{{- define "martlet.checkNumbers" -}}
+{{- $path := first . }}
+{{- $value := last . }}
+{{- if or (kindIs "map" $value) (kindIs "slice" $value) }}
+{{- range $key, $item := $value }}{{ include "martlet.checkNumbers" (list (print $path "." $key) $item) }}{{ end }}
+{{- else if kindIs "float64" $value }}
+{{- /* Integers are exact below 2^53, and so are round ones with up to 15 significant digits. */}}
+{{- $isLarge := or (ge $value 9007199254740992.0) (le $value -9007199254740992.0) }}
+{{- if and $isLarge (not (regexMatch "^-?[0-9]{1,15}0*$" (toJson $value))) }}
+{{- fail (printf "Helm has rounded %s to %s. Put the number in quotes." $path (toJson $value)) }}
+{{- end }}
+{{- end }}
 {{- end }}

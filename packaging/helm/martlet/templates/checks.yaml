@@ -27,6 +27,21 @@
 {{- if and .console.enabled .console.ingress.host (not (or .sasl.enabled .console.ingress.allowAnonymous)) }}
 {{- fail "console.ingress.host would open the cluster to anyone. Set sasl.enabled or console.ingress.allowAnonymous." }}
 {{- end }}
+{{- if and .image.digest (contains "@" .image.tag) }}
+{{- fail "image.tag already has a digest. Remove it there, or remove image.digest." }}
+{{- end }}
+{{- if .jobs.pod.sidecars }}
+{{- fail "jobs.pod.sidecars would keep the Jobs from finishing. List them in jobs.pod.initContainers with restartPolicy: Always." }}
+{{- end }}
+{{- range .maintenance }}
+{{- $pool := splitList "-" . | first }}
+{{- if not (and (contains $pool (include "martlet.pools" $)) (lt (splitList "-" . | last | int) (get $.Values (print $pool "s") | dig "replicas" 0 | int))) }}
+{{- fail (printf "maintenance names %s, but the release has no pod %s-%s. Correct the entry." . $name .) }}
+{{- end }}
+{{- end }}
+{{- range $path, $value := dict "config" .config "connect.config" .connect.config "provisioning.cluster" .provisioning.cluster }}
+{{- include "martlet.checkNumbers" (list $path $value) }}
+{{- end }}
 {{- if and .monitoring.serviceMonitor (not .monitoring.enabled) }}
 {{- fail "monitoring.serviceMonitor needs monitoring.enabled=true." }}
 {{- end }}
@@ -42,10 +57,19 @@
 {{- end }}
 
 {{- /* Claims outlive the release. Without `lookup`, the API server rejects the StatefulSet instead. */}}
-{{- $claim := printf "data-%s-broker-0" $name }}
-{{- $stored := dig "metadata" "annotations" dict (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
-{{- range $key, $value := dict "martlet/controllers" (include "martlet.quorum" .) "martlet/cluster-id" (include "martlet.clusterId" .) }}
-{{- if ne (get $stored $key | default $value) $value }}
-{{- fail (printf "The claim %s has %s=%s, and the values give %s. Neither the controllers nor clusterId can change: restore the values." $claim $key (get $stored $key) $value) }}
+{{- $stored := include "martlet.storedIdentity" . | fromJson }}
+{{- range $key, $value := dict "martlet/controllers" (include "martlet.quorum" .) "martlet/cluster-id" .Values.clusterId }}
+{{- if and $value (ne (get $stored $key | default $value) $value) }}
+{{- fail (printf "The claim %s has %s=%s, and the values give %s. Neither the controllers nor clusterId can change: restore the values." $stored.claim $key (get $stored $key) $value) }}
 {{- end }}
+{{- end }}
+
+{{- /* Aliases of the chart in one parent share .Release, which is how they find each other. */}}
+{{- range $setting, $value := dict "fullnameOverride" $name "nameLabel" (.Values.nameLabel | default "martlet") }}
+{{- $key := printf "martlet/%s=%s" $setting $value }}
+{{- $other := get $.Release $key | default $.Template.BasePath }}
+{{- if ne $other $.Template.BasePath }}
+{{- fail (printf "%s and %s would share the name %s, which mixes up their clusters. Set %s for the newer one." (dir $other) (dir $.Template.BasePath) $value $setting) }}
+{{- end }}
+{{- $_ := set $.Release $key $.Template.BasePath }}
 {{- end }}

@@ -1,3 +1,13 @@
+{{/* The fields that the console adds to "martlet.pod". */}}
+{{- define "martlet.consolePod" -}}
+{{- $get := dict "path" (print .Values.console.pathPrefix "/") "port" "http" "scheme" (ternary "HTTPS" "HTTP" .Values.tls.enabled) -}}
+terminationGracePeriodSeconds: 60
+container:
+  ports: [{name: http, containerPort: 8082}]
+  readinessProbe: {httpGet: {{ toJson $get }}, periodSeconds: 2, timeoutSeconds: 5}
+  livenessProbe: {httpGet: {{ toJson $get }}, timeoutSeconds: 5, failureThreshold: 6}
+{{- end }}
+
 {{- if .Values.console.enabled }}
 {{- $name := include "martlet.name" . }}
 {{- $console := .Values.console }}
@@ -27,8 +37,8 @@ spec:
   selector:
     matchLabels: {{- include "martlet.selector" (list . "console") | nindent 6 }}
   template:
-    {{- include "martlet.pod" (dict "root" . "component" "console" "values" $console "script" "console" "args" $args
-      "extra" (include "martlet.servicePod" 8082 | fromYaml)) | nindent 4 }}
+    {{- include "martlet.pod" (dict "root" . "component" "console" "values" $console "scripts" (list "console")
+      "args" $args "extra" (include "martlet.consolePod" . | fromYaml)) | nindent 4 }}
 {{- if $console.ingress.host }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -28,8 +28,36 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    {{- include "martlet.pod" (merge (dict "component" "check-scale-down" "script" "check-scale-down"
+    {{- include "martlet.pod" (merge (dict "component" "check-scale-down" "scripts" (list "check-scale-down")
       "passwords" (list "node") "optional" true) $job) | nindent 4 }}
+{{- $guard := include "martlet.restartGuard" . | fromJson }}
+{{- if $guard.enabled }}
+{{- $domains := list }}
+{{- range include "martlet.pools" . | splitList " " }}
+{{- $domains = append $domains (printf "%s-%s.%s" (include "martlet.name" $) . (include "martlet.domain" $)) }}
+{{- end }}
+{{- $checkEnv := list
+  (dict "name" "POOL_DOMAINS" "value" (join " " $domains))
+  (dict "name" "VOTERS" "value" (include "martlet.voters" .))
+  (dict "name" "MAINTENANCE" "value" (.Values.maintenance | default list | join " "))
+  (dict "name" "CHECK_SECONDS" "value" (toJson $guard.checkSeconds)) }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "martlet.metadata" (list . "check-nodes") | nindent 2 }}
+  annotations:
+    # Not before a rollback: it takes no values that could override the check, and its failure blocks the release.
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  template:
+    {{- include "martlet.pod" (dict "root" . "values" .Values.jobs "component" "check-nodes"
+      "scripts" (list "pool" "check-nodes") "tlsKeys" (list "ca.crt") "optional" true
+      "extra" (dict "restartPolicy" "Never" "container" (dict "env" $checkEnv))) | nindent 4 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -43,10 +71,10 @@ spec:
   backoffLimit: 3
   activeDeadlineSeconds: 1800
   template:
-    {{- include "martlet.pod" (merge (dict "component" "provision" "script" "provision"
+    {{- include "martlet.pod" (merge (dict "component" "provision" "scripts" (list "provision")
       "passwords" (list "node" "admin") "config" (ternary "" (toYaml $cluster) (empty $cluster))) $job) | nindent 4 }}
 ---
-{{- $test := include "martlet.pod" (merge (dict "component" "test" "script" "test"
+{{- $test := include "martlet.pod" (merge (dict "component" "test" "scripts" (list "test")
   "passwords" (list "admin") "tlsKeys" (list "ca.crt")) $job) | fromYaml }}
 {{- $_ := merge $test.metadata (include "martlet.metadata" (list . "test") | fromYaml)
   (dict "annotations" (dict "helm.sh/hook" "test")) }}

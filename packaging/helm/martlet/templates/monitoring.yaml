@@ -7,10 +7,15 @@ metadata:
 spec:
   selector:
     matchLabels: {{- include "martlet.selector" (list . "") | nindent 6 }}
-  # The alert rules expect job="martlet".
-  jobLabel: app.kubernetes.io/name
+  # The alert rules expect these jobs.
   endpoints:
     - port: metrics
+      relabelings: [{targetLabel: job, replacement: martlet}]
+    {{- if .Values.connect.enabled }}
+    - port: worker-metrics
+      path: /cgi-bin/metrics
+      relabelings: [{targetLabel: job, replacement: martlet-connect}]
+    {{- end }}
 {{- end }}
 {{- if .Values.monitoring.rules }}
 ---
