@@ -4,8 +4,10 @@ import sys
 
 import pytest
 
+import control_plane
 from engine import Engine
 from machine import ROOT, Machine
+from release import Release
 
 sys.path.append(str(ROOT / "tests-clients/support"))
 PACKAGES = ROOT / ".build/package"
@@ -43,6 +45,20 @@ def engine(tmp_path_factory):
 def image(engine):
     """The name of the image in the engine."""
     return engine.load(one(PACKAGES, "*-image.tar"))
+
+
+@pytest.fixture(scope="module")
+def cluster(engine):
+    control_plane.start(engine)
+    return engine
+
+
+@pytest.fixture
+def release(cluster, image, request):
+    """A release of the chart whose pods run."""
+    release = Release(cluster, "run-" + request.node.name.replace("_", "-")[5:30].strip("-"))
+    yield release
+    release.close()
 
 
 @pytest.fixture(params=["bookworm", "trixie"])

@@ -1,8 +1,11 @@
 """kubelet.py DIRECTORY: stands in for the scheduler, the kubelet and the DNS of a cluster.
 
-It runs the pods of the namespaces `run-*` in Podman, with their own commands, variables, volumes, limits and probes,
-and reports their status, so that Kubernetes' own controllers drive rollouts and Jobs. A Service's name resolves to its
-ready endpoints, in place of a cluster IP. Network policies are not enforced."""
+It runs the pods of the namespaces `run-*` in Podman, with their own commands, variables, volumes, limits, probes and
+preStop hooks, and reports their status, so that Kubernetes' own controllers drive rollouts and Jobs. A Service's name
+resolves to its ready endpoints, in place of a cluster IP. Network policies are not enforced.
+
+The file DIRECTORY/transitions has a line `NAMESPACE POD up` when a container becomes ready, and `NAMESPACE POD down`
+when it stops being ready or is told to stop."""
 
 import base64
 import itertools
@@ -26,6 +29,9 @@ DNS = "10.96.0.10"
 # A pod's name resolves only after this many seconds, as with a negative cache.
 DNS_DELAY = 3
 TRUST = ssl.create_default_context(cafile=FOLDER / "certificates/apiserver.crt")
+# As a kubelet does, probes accept any certificate.
+PROBE_TRUST = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+PROBE_TRUST.check_hostname, PROBE_TRUST.verify_mode = False, ssl.CERT_NONE
 ADDRESSES = (f"10.244.{n // 250}.{n % 250 + 2}" for n in itertools.count())
 pods, started, records = {}, {}, {}
 
@@ -52,7 +58,7 @@ def podman(*arguments):
 class Pod:
     def __init__(self, pod, address):
         self.metadata, self.spec, self.address = pod["metadata"], pod["spec"], address
-        self.container, = self.spec["containers"]
+        self.container, *self.sidecars = self.spec["containers"]
         self.name, self.uid = self.metadata["name"], self.metadata["uid"]
         self.namespace = f"/api/v1/namespaces/{self.metadata['namespace']}"
         self.path = f"{self.namespace}/pods/{self.name}"
@@ -71,13 +77,13 @@ class Pod:
     def expand(self, text):
         return re.sub(r"\$\$|\$\((\w+)\)", lambda m: self.environment.get(m[1], m[0]) if m[1] else "$", text)
 
-    def read_environment(self):
+    def read_environment(self, container):
         self.environment = {}
         fields = {f"metadata.labels['{key}']": value for key, value in self.metadata["labels"].items()} | {
             "metadata.name": self.name, "metadata.namespace": self.metadata["namespace"], "status.hostIP": "10.244.0.1"}
-        for source in self.container.get("envFrom", []):
+        for source in container.get("envFrom", []):
             self.environment |= self.data("secrets", source["secretRef"]["name"])
-        for entry in self.container.get("env", []):
+        for entry in container.get("env", []):
             source = entry.get("valueFrom", {})
             if secret := source.get("secretKeyRef"):
                 value = self.data("secrets", secret["name"], secret.get("optional")).get(secret["key"])
@@ -95,7 +101,7 @@ class Pod:
             claim = api(f"{self.namespace}/persistentvolumeclaims/{claim['claimName']}")
             directory = FOLDER / "volumes" / claim["metadata"]["uid"]
         elif "configMap" in volume:
-            files = self.data("configmaps", volume["configMap"]["name"])
+            files = self.data("configmaps", volume["configMap"]["name"], optional=True)
         elif secret := volume.get("secret"):
             data = self.data("secrets", secret["secretName"], optional=True)
             files = {item["path"]: data[item["key"]] for item in secret["items"] if data}
@@ -103,44 +109,71 @@ class Pod:
             directory.mkdir(parents=True)
             os.chown(directory, 0, self.spec["securityContext"]["fsGroup"])
             directory.chmod(0o2775)
+        if "configMap" in volume:
+            for file in directory.iterdir():
+                if file.name not in files:
+                    file.unlink()
         for name, text in files.items():
             if not (directory / name).exists() or (directory / name).read_text() != text:
                 (directory / ".new").write_text(text)
                 (directory / ".new").rename(directory / name)
         return directory
 
-    def start(self):
-        self.read_environment()
+    def start(self, container, is_sidecar=False):
+        self.read_environment(container)
         security, domain = self.spec["securityContext"], f"{self.metadata['namespace']}.svc.cluster.local"
-        assert self.container["securityContext"]["readOnlyRootFilesystem"]
-        options = [
-            f"--name={self.id}", f"--hostname={self.name}", "--network=pods", f"--ip={self.address}", f"--dns={DNS}",
+        assert container["securityContext"]["readOnlyRootFilesystem"]
+        name = self.id if container is self.container else f"{self.id}_{container['name']}"
+        network = ["--network=none"] if is_sidecar else [
+            f"--hostname={self.name}", "--network=pods", f"--ip={self.address}", f"--dns={DNS}",
             f"--dns-search={domain}", "--dns-search=svc.cluster.local", "--dns-search=cluster.local",
-            "--dns-option=ndots:5", f"--user={security['runAsUser']}:{security['runAsGroup']}", "--read-only",
+            "--dns-option=ndots:5"]
+        memory = container["resources"].get("limits", {}).get("memory", "0").removesuffix("i")
+        options = [
+            f"--name={name}", *network, f"--user={security['runAsUser']}:{security['runAsGroup']}", "--read-only",
             "--read-only-tmpfs=false", "--cap-drop=all", "--security-opt=no-new-privileges", "--image-volume=ignore",
-            f"--memory={self.container['resources']['limits']['memory'].removesuffix('i')}", "--no-healthcheck",
+            f"--memory={memory}", "--no-healthcheck",
             "--pull=never", "--replace", *(f"--env={name}={value}" for name, value in self.environment.items())]
         directories = {volume["name"]: self.sync_volume(volume) for volume in self.spec["volumes"]}
-        for mount in self.container["volumeMounts"]:
+        for mount in container.get("volumeMounts", []):
             if not mount["name"].startswith("kube-api-access"):
                 mode = "ro" if mount.get("readOnly") else "rw"
                 options.append(f"--volume={directories[mount['name']]}:{mount['mountPath']}:{mode}")
-        words = [self.expand(word) for word in self.container.get("command", []) + self.container.get("args", [])]
-        if "command" in self.container:
+        words = [self.expand(word) for word in container.get("command", []) + container.get("args", [])]
+        if "command" in container:
             options.append(f"--entrypoint={words.pop(0)}")
-        self.log = FOLDER / "logs" / f"{self.id}-{self.uid}-{self.restarts}"
+        self.log = FOLDER / "logs" / f"{name}-{self.uid}-{self.restarts}"
         with open(self.log, "w") as log:
             started[self.address] = time.monotonic()
-            command = ["podman", "run", *options, self.container["image"], *words]
+            command = ["podman", "run", *options, container["image"], *words]
             return subprocess.Popen(command, stdout=log, stderr=log)
+
+    def record(self, transition):
+        with open(FOLDER / "transitions", "a") as file:
+            file.write(f"{self.metadata['namespace']} {self.name} {transition}\n")
+
+    def stop(self, process):
+        """Runs the preStop hook and then stops the container, both within the grace period."""
+        deletion = pods.get(self.uid, {}).get("deletionGracePeriodSeconds")
+        deadline = time.monotonic() + (deletion or self.spec["terminationGracePeriodSeconds"])
+        if process.poll() is None and (action := self.container.get("lifecycle", {}).get("preStop")):
+            with subprocess.Popen(["podman", "exec", self.id, *action["exec"]["command"]]) as hook:
+                while hook.poll() is None and self.uid in pods and time.monotonic() < deadline:
+                    time.sleep(0.1)
+                hook.kill()
+        self.record("down")
+        while process.poll() is None:
+            # This fails while the container is being created or is exiting.
+            grace = max(2, int(deadline - time.monotonic())) if self.uid in pods else 0
+            subprocess.run(["podman", "stop", "--ignore", f"--time={grace}", self.id], check=False)
 
     def passes(self, probe):
         action = probe.get("httpGet") or probe["tcpSocket"]
         port = next(port["containerPort"] for port in self.container["ports"] if port["name"] == action["port"])
         try:
             if "path" in action:
-                url = f"http://{self.address}:{port}{action['path']}"
-                urllib.request.urlopen(url, timeout=probe["timeoutSeconds"]).close()
+                url = f"{action['scheme'].lower()}://{self.address}:{port}{action['path']}"
+                urllib.request.urlopen(url, timeout=probe["timeoutSeconds"], context=PROBE_TRUST).close()
             else:
                 socket.create_connection((self.address, port), probe["timeoutSeconds"]).close()
         except OSError:
@@ -165,7 +198,7 @@ class Pod:
             if time.monotonic() > due["volumes"]:
                 due["volumes"] = time.monotonic() + 5
                 for volume in self.spec["volumes"]:
-                    if "secret" in volume:
+                    if "secret" in volume or "configMap" in volume:
                         self.sync_volume(volume)
             for kind in ["startup"] if probes["startup"] else ["liveness", "readiness"]:
                 if not (probe := probes[kind]) or time.monotonic() < due[kind]:
@@ -177,6 +210,7 @@ class Pod:
                     probes[kind] = None
                 elif kind == "readiness" and (has_failed if ready else not failures[kind]):
                     ready = not ready
+                    self.record("up" if ready else "down")
                     self.report(ready)
                 elif kind != "readiness" and has_failed:
                     return
@@ -187,13 +221,16 @@ class Pod:
         api(f"{self.path}/binding", "POST", {"metadata": {"name": self.name}, "target": {"name": f"host-{zone}"}})
         # The API server of Kubernetes 1.34 does not copy this label from the node.
         self.metadata["labels"]["topology.kubernetes.io/zone"] = f"zone-{zone}"
+        for container in self.spec.get("initContainers", []):
+            while not self.is_deleted() and self.start(container).wait():
+                time.sleep(5)
+            podman("rm", "--ignore", f"{self.id}_{container['name']}")
+        # They share the pod's volumes, but not its network.
+        sidecars = [self.start(container, is_sidecar=True) for container in self.sidecars]
         while not self.is_deleted():
-            process = self.start()
+            process = self.start(self.container)
             self.supervise(process)
-            while process.poll() is None:
-                # This fails while the container is being created or is exiting.
-                grace = self.spec["terminationGracePeriodSeconds"]
-                subprocess.run(["podman", "stop", "--ignore", f"--time={grace}", self.id], check=False)
+            self.stop(process)
             code = process.wait()
             if self.spec["restartPolicy"] == "Never":
                 state = {"terminated": {"exitCode": code, "message": self.log.read_text()[-2048:]}}
@@ -205,6 +242,9 @@ class Pod:
                 self.report(False)
                 time.sleep(5)
         podman("rm", "--ignore", self.id)
+        for container, process in zip(self.sidecars, sidecars, strict=True):
+            podman("rm", "--ignore", "--force", "--time=0", f"{self.id}_{container['name']}")
+            process.wait()
         shutil.rmtree(FOLDER / "volumes" / self.uid, ignore_errors=True)
         api(self.path, "DELETE", {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
 

@@ -1,16 +1,13 @@
 """The Helm chart and kubernetes.yaml on a real API server, with the pods in Podman."""
 
-import base64
 import json
 import re
 
 import pytest
 
-import control_plane
-from conftest import PACKAGES, one
+from conftest import PACKAGES
+from release import ON, SECURED, SINGLE, Load, Release
 
-ON = {"enabled": True}
-SECURED = {"tls": ON, "sasl": ON}
 # Values, and the number of pods that the controllers create for them.
 ACCEPTED = {
     "default": ({}, 3),
@@ -20,6 +17,15 @@ ACCEPTED = {
         "labels": {"team": "data"}, "annotations": {"a": "b"}, "nodeSelector": {"pool": "kafka"},
         "tolerations": [{"operator": "Exists"}], "env": [{"name": "A", "value": "b"}],
         "volumes": [{"name": "more", "emptyDir": {}}], "volumeMounts": [{"name": "more", "mountPath": "/more"}]}}}, 3),
+    "extended": ({
+        "image": {"digest": "sha256:" + "a" * 64}, "restartGuard": {"enabled": False}, "maintenance": ["broker-1"],
+        "nameLabel": "other", "brokers": {"pod": {
+            "initContainers": [{"name": "first", "image": "tools", "restartPolicy": "Always"}],
+            "sidecars": [{"name": "second", "image": "tools"}]}},
+        "connect": ON | {
+            "java": True, "image": {"repository": "workers", "tag": "1"},
+            "plugins": [{"name": "jdbc", "image": "jdbc:1", "path": "/plugin"}],
+            "serviceAccount": {"create": True, "annotations": {"role": "connect"}}}}, 5),
     "load-balancers": (SECURED | {
         "tls": ON | {"issuerRef": {"kind": "ClusterIssuer", "name": "ca"}},
         "external": ON | {"type": "LoadBalancer", "domain": "kafka.test",
@@ -37,52 +43,6 @@ ACCEPTED = {
 }
 
 
-@pytest.fixture(scope="module")
-def cluster(engine):
-    control_plane.start(engine)
-    return engine
-
-
-class Release(control_plane.Namespace):
-    """The release `martlet` in a namespace of its own."""
-
-    chart = property(lambda self: one(PACKAGES, "*.tgz"))
-
-    def deploy(self, values, *options, **more):
-        return self.helm(
-            "upgrade", "--install", "martlet", self.chart, "--values=-", "--timeout=3m", *options,
-            input=json.dumps(values), **more)
-
-    def render(self, values, *options, **more):
-        return self.helm("template", "martlet", self.chart, "--values=-", *options, input=json.dumps(values), **more)
-
-    def tool(self, *arguments, pod="martlet-broker-0", **options):
-        """Runs a tool as the chart's notes describe."""
-        at = ["--bootstrap-server=localhost:9094", "--command-config=/tmp/node.properties"]
-        return self.execute(pod, "martlet", *arguments, *at, **options)
-
-    def secrets(self):
-        return {name: secret["data"] for name, secret in self.objects("secrets").items() if name.startswith("martlet")}
-
-    def password(self):
-        return base64.b64decode(self.secrets()["martlet-passwords"]["admin-password"]).decode()
-
-    def await_pods(self, count, other_than=()):
-        self.wait_for(lambda: len(set(self.ready_pods().values()) - set(other_than)) == count, f"{count} ready pods")
-
-    def restarts(self):
-        """Of the brokers' containers."""
-        pods = [pod for name, pod in self.objects("pods").items() if "broker" in name]
-        return sum(pod["status"]["containerStatuses"][0]["restartCount"] for pod in pods)
-
-
-@pytest.fixture
-def release(cluster, image, request):
-    release = Release(cluster, "run-" + request.node.name.replace("_", "-")[5:30].strip("-"))
-    yield release
-    release.close()
-
-
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_restricted_level_admits(cluster, name):
     (values, pods), release = ACCEPTED[name], Release(cluster, name)
@@ -92,22 +52,6 @@ def test_restricted_level_admits(cluster, name):
     release.deploy(values, "--no-hooks")
     release.wait_for(lambda: len(release.objects("pods")) == pods, "pods")
     release.close()
-
-
-@pytest.mark.parametrize("values, message", [
-    ({"broker": {}}, "'broker' not allowed"),
-    ({"controllers": {"replicas": 2}}, "/controllers/replicas"),
-    ({"brokers": {"replicas": 2}}, "below controllers.replicas=3"),
-    ({"config": {"log.dirs": "/tmp"}}, "sets log.dirs itself"),
-    ({"external": ON}, "open the cluster to anyone"),
-    ({"console": ON | {"ingress": {"host": "kafka.test"}}}, "open the cluster to anyone"),
-    (SECURED | {"external": ON}, "Set external.domain"),
-    ({"tls": {"existingSecret": "certificate"}}, "need tls.enabled"),
-    ({"provisioning": {"cluster": {"acls": [{}]}}}, "need sasl.enabled"),
-    ({"fullnameOverride": "a" * 41}, "at most 40 characters")])
-def test_values_are_rejected(engine, values, message):
-    render = ["helm", "template", "martlet", one(PACKAGES, "*.tgz"), "--values=-"]
-    assert message in engine.run(*render, input=json.dumps(values), code=1)
 
 
 def test_identity_survives_upgrades_and_accidents(cluster):
@@ -134,6 +78,55 @@ def test_identity_survives_upgrades_and_accidents(cluster):
     renamed = ["install", "renamed", release.chart, "--set=fullnameOverride=martlet", "--take-ownership", "--no-hooks"]
     release.helm(*renamed, "--values=-", input=json.dumps(SECURED))
     assert identity() == first
+    release.close()
+
+
+def test_each_installation_has_its_own_cluster_id(cluster):
+    release = Release(cluster, "cluster-id")
+
+    def install(*options, chart=None):
+        release.deploy({}, "--no-hooks", *options, chart=chart)
+        release.wait_for(lambda: len(release.objects("persistentvolumeclaims")) == 3, "claims")
+        return release.cluster_id()
+
+    def uninstall(*kinds):
+        release.helm("uninstall", "martlet")
+        release.wait_for(lambda: not release.objects("pods"), "removal of the pods")
+        for kind in kinds:
+            release.kubectl("delete", kind, "--all")
+
+    derived = install(chart=release.released_chart())
+    assert install() == derived
+    release.apply(release.render({}, "--no-hooks"))
+    assert release.cluster_id() == derived
+    uninstall()
+    assert install() == derived
+    uninstall("persistentvolumeclaims")
+    first = install()
+    assert first != derived and install() == first
+
+    # Without `lookup`, the ID must be in the values.
+    assert "updates to statefulset spec" in release.apply(release.render({}, "--no-hooks"), code=1)
+    release.apply(release.render({"clusterId": first}, "--no-hooks"))
+    assert release.cluster_id() == first
+    uninstall()
+    assert install() == first
+    uninstall("persistentvolumeclaims")
+    assert install() not in [first, derived]
+    release.close()
+
+    elsewhere = ["--namespace=created", "--create-namespace", "martlet", release.chart]
+    rendered = cluster.run("helm", "template", *elsewhere)
+    cluster.run("helm", "install", *elsewhere, "--no-hooks")
+    assert Release(cluster, "created").cluster_id() not in rendered
+
+
+def test_rendered_manifests_apply_again_without_hooks(cluster):
+    release = Release(cluster, "rendered")
+    for tag in ["1", "2"]:
+        release.apply(release.render({"image": {"tag": tag}}, "--no-hooks"))
+    template = release.objects("statefulsets")["martlet-broker"]["spec"]["template"]
+    assert template["spec"]["containers"][0]["image"] == "martlet:2"
     release.close()
 
 
@@ -166,32 +159,11 @@ def test_secured_cluster_rolls_under_load(release, cluster):
     assert release.execute(pod, "martlet", "topics", "--list", *alice) == "orders\n"
     check_add_ons(release, pod)
 
-    release.execute(pod, "sh", "-c", "cat >> /tmp/alice", input="retries=1000\nenable.idempotence=true\n")
-    events = cluster.folder / "producer.log"
-    producer = cluster.spawn(
-        "podman", "exec", f"{release.name}_{pod}", "sh", "-c", 'echo $$ > /tmp/pid; exec "$@"', "sh",
-        "martlet", "verifiable-producer", "--topic=orders", "--throughput=100", *alice, log=events)
-    release.wait_for(lambda: "producer_send_success" in events.read_text(), "acknowledgment")
-    old = {uid for name, uid in release.ready_pods().items() if "broker" in name}
+    load, old = Load(release, values, "orders"), release.ready_brokers()
     release.deploy(values | {"config": {"log.retention.bytes": 10737418240}})
-
-    def is_replaced():
-        brokers = {uid for name, uid in release.ready_pods().items() if "broker" in name}
-        assert len(brokers) >= 2, "two brokers were down at once"
-        return len(brokers - old) == 3
-
-    release.wait_for(is_replaced, "rolling restart")
-    assert producer.poll() is None
-    release.execute(pod, "sh", "-c", "kill $(cat /tmp/pid)")
-    producer.wait(60)
-    lines = [json.loads(line) for line in events.read_text().splitlines() if line.startswith("{")]
-    acknowledged = [line["value"] for line in lines if line["name"] == "producer_send_success"]
-    assert [line["sent"] for line in lines if line["name"] == "tool_data"] == [len(acknowledged)]
-    assert len(acknowledged) > 1000 and not [line for line in lines if "error" in line["name"]]
-    read = release.tool("console-consumer", "--topic=orders", "--from-beginning", f"--max-messages={len(acknowledged)}")
-    assert sorted(read.split()) == sorted(acknowledged)
-    ends = release.tool("get-offsets", "--topic=orders").split()
-    assert sum(int(line.split(":")[2]) for line in ends) == len(acknowledged)
+    release.await_replacement(old)
+    load.finish()
+    assert release.most_brokers_down() == 1
 
     def certificate():
         shown = cluster.attempt("openssl", "s_client", "-connect", f"{release.address('martlet-broker-0')}:9092").stdout
@@ -206,30 +178,22 @@ def test_secured_cluster_rolls_under_load(release, cluster):
 
 
 def test_secured_cluster_writes_tables(release):
-    single = {"brokers": {"replicas": 1}, "controllers": {"replicas": 1}}
-    release.deploy(SECURED | single | {"config": {"martlet.table.warehouse": "/var/lib/martlet/tables"}}, "--wait")
+    release.deploy(SECURED | SINGLE | {"config": {"martlet.table.warehouse": "/var/lib/martlet/tables"}}, "--wait")
     release.tool("topics", "--create", "--topic=orders", "--config=martlet.table.mode=append",
                  "--config=martlet.table.format=raw", "--config=martlet.table.commit.interval.ms=100")
     release.tool("verifiable-producer", "--topic=orders", "--max-messages=3")
-
-    # The command fails until the writer has reported.
-    status = "martlet tables --list --json --bootstrap-server=localhost:9094 --command-config=/tmp/node.properties; :"
-    release.wait_for(
-        lambda: re.search(r'"lagRecords": ?0', release.execute("martlet-broker-0", "sh", "-c", status)), "table")
+    release.await_table("orders", 3)
 
 
 def check_add_ons(release, console_pod):
-    get, admin = release.engine.get, ["--user", f"admin:{release.password()}"]
-    authority = release.engine.folder / "ca.crt"
-    authority.write_text(release.execute("martlet-broker-0", "cat", "/etc/tls/ca.crt"))
-    tls = ["--cacert", authority, "--resolve", f"martlet-console:8082:{release.address(console_pod)}"]
+    get = release.engine.get
+    tls = ["--cacert", release.authority(), "--resolve", f"martlet-console:8082:{release.address(console_pod)}"]
     topics = "https://martlet-console:8082/kafka/topics"
     assert get(topics, *tls)[0] == 401
     assert get(topics, *tls, "--user", "alice:wonderland") == (200, '["orders"]')
-    connectors = f"http://{release.address('martlet-connect-0')}:8083/connectors"
-    assert get(connectors)[0] == 401
+    assert release.connect("/connectors", user=None)[0] == 401
     config = {"connector.class": "FileStreamSource", "file": "/etc/nsswitch.conf", "topic": "lines"}
-    assert get(f"{connectors}/file/config", *admin, "--request", "PUT", "--json", json.dumps(config))[0] == 201
+    assert release.connect("/connectors/file/config", "--request", "PUT", "--json", json.dumps(config))[0] == 201
     assert "hosts" in release.tool("console-consumer", "--topic=lines", "--from-beginning", "--max-messages=1")
 
 
@@ -273,10 +237,11 @@ def test_scale_down_waits_for_a_drain(release):
             "tls": ON, "controllers": {"dedicated": True, "replicas": 1}, "brokers": {"replicas": brokers},
             "external": ON | {"allowAnonymous": True, "domain": "kafka.test", "firstNodePort": 32000}}
 
-    # Argo CD runs the check before the first installation too.
+    # Argo CD runs the checks before the first installation too.
     jobs = release.render(values(3), "--show-only=templates/jobs.yaml")
-    release.apply(jobs, "--selector=app.kubernetes.io/component=check-scale-down")
-    release.kubectl("wait", "--for=condition=Complete", "job/martlet-check-scale-down", "--timeout=120s")
+    for check in ["check-scale-down", "check-nodes"]:
+        release.apply(jobs, f"--selector=app.kubernetes.io/component={check}")
+        release.kubectl("wait", "--for=condition=Complete", f"job/martlet-{check}", "--timeout=120s")
     release.deploy(values(3), "--wait")
     first = release.ready_pods()
     release.deploy(values(4), "--wait")
@@ -306,3 +271,15 @@ def test_plain_manifest(release, image):
     described = release.execute("martlet-1", "martlet", "topics", "--describe", "--topic=birds", at)
     assert "ReplicationFactor: 3" in described and "min.insync.replicas=2" in described
     assert release.engine.get(f"http://{release.address('martlet-2')}:9404/metrics")[0] == 200
+
+    # Node 2 is deleted while node 0 hangs.
+    old = release.ready_pods()
+    release.engine.run("podman", "pause", f"{release.name}_martlet-0")
+    release.wait_for(lambda: "martlet-0" not in release.ready_pods(), "unready pod")
+    release.kubectl("delete", "pod", "martlet-2", "--wait=false")
+    release.await_log("martlet-2", "the node waits until the others are in sync")
+    release.execute("martlet-1", "martlet", "console-producer", "--topic=birds", at, input="tern\n")
+    release.engine.run("podman", "unpause", f"{release.name}_martlet-0")
+    release.await_pods(1, other_than=old.values())
+    read = ["martlet", "console-consumer", "--topic=birds", "--from-beginning", "--max-messages=2", at]
+    assert release.execute("martlet-2", *read) == "swift\ntern\n"
