@@ -130,7 +130,8 @@ spec:
                   - bash
                   - -c
                   - |
-                    get() { wget -q -Y off -O /dev/null "http://$1"; }
+                    # BusyBox's wget has no timeout.
+                    get() { read -rt 4 < <(exec wget -q -Y off -O - "http://$1") || { kill $!; false; }; }
                     is_safe() {
                         for n in 0 1 2; do get "martlet-$n.martlet-nodes:9404/ready?in-sync&quorum" || return; done
                         behind=$(martlet topics --bootstrap-server localhost:9092 --describe --under-replicated-partitions) &&

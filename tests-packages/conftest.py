@@ -58,6 +58,8 @@ def release(cluster, image, request):
     """A release of the chart whose pods run."""
     release = Release(cluster, "run-" + request.node.name.replace("_", "-")[5:30].strip("-"))
     yield release
+    # A test that has failed may have left a container paused, which cannot be stopped.
+    cluster.run("podman", "unpause", "--all")
     release.close()
 
 
