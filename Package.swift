@@ -378,7 +378,10 @@ let swiftTargets: [Target] = [
         ]),
     core(
         "Gateway/RESTCore",
-        ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
+        [
+            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire",
+        ]),
     shell(
         "Gateway/RegistryService",
         [

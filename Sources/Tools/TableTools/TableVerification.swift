@@ -129,7 +129,7 @@ struct TableVerification {
         let unknown = connector.config.filter {
             let isConnection = $0.key.hasPrefix("database.") || $0.key.hasPrefix("driver.")
             return own[$0.key] == nil && isConnection
-                && ($0.value.contains("${") || $0.value == Secrets.placeholder)
+                && ($0.value.contains("${") || $0.value.contains(Secrets.placeholder))
         }
         guard unknown.isEmpty else {
             throw Failure(

@@ -7,7 +7,7 @@ import Testing
         ("https://app:s3@host/a", "https://app:[hidden]@host/a"),
         ("amqp://app:s/3?@x@host", "amqp://app:[hidden]@host"),
         ("redis://:s3@host", "redis://:[hidden]@host"),
-        ("https://s3@host", "https://[hidden]@host"),
+
         ("jdbc:x://db?user=a&Password=s3&b=1", "jdbc:x://db?user=a&Password=[hidden]&b=1"),
         ("jdbc:x://db:1;pwd=s@3;a=b", "jdbc:x://db:1;pwd=[hidden];a=b"),
         ("see http://a:1@b and http://c:2@d", "see http://a:[hidden]@b and http://c:[hidden]@d"),

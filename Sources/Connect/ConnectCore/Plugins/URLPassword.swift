@@ -3,9 +3,9 @@
 ///     scheme://user:PASSWORD@host            jdbc:oracle:thin:user/PASSWORD@host
 ///     scheme://host?a=1&password=PASSWORD    jdbc:sqlserver://host;a=1;password={PASSWORD}
 ///     jdbc:mysql://(host=h,password=PASSWORD)
-struct URLPassword {
+package struct URLPassword {
     /// The user or the parameter, with its delimiter.
-    let label: [UInt8]
+    package let label: [UInt8]
     /// The position in the UTF-8 of the value.
     let range: Range<Int>
 
@@ -16,7 +16,7 @@ struct URLPassword {
     ]
 
     /// Returns the passwords in a config value, in order. A variable is not a password.
-    static func all(in value: String) -> [URLPassword] {
+    package static func all(in value: String) -> [URLPassword] {
         let text = Array(value.utf8)
         let isAddress = ["://", "jdbc:", ";"].contains { text.contains($0.utf8) }
         guard isAddress else { return [] }
@@ -42,7 +42,9 @@ struct URLPassword {
     }
 
     /// Returns a value with each password replaced.
-    static func replacing(in value: String, with replacement: (URLPassword) -> [UInt8]) -> String {
+    package static func replacing(in value: String, with replacement: (URLPassword) -> [UInt8])
+        -> String
+    {
         var text = Array(value.utf8)
         for (range, new) in all(in: value).map({ ($0.range, replacement($0)) }).reversed() {
             text.replaceSubrange(range, with: new)
@@ -51,7 +53,7 @@ struct URLPassword {
     }
 
     /// Returns the password, given the value in which it was found.
-    func text(in value: String) -> String {
+    package func text(in value: String) -> String {
         String(decoding: Array(value.utf8)[range], as: UTF8.self)
     }
 
@@ -110,7 +112,7 @@ struct URLPassword {
 
 extension [UInt8] {
     /// The positions of the config provider variables, such as `${file:/path:key}`.
-    var variableRanges: [Range<Int>] {
+    fileprivate var variableRanges: [Range<Int>] {
         var ranges: [Range<Int>] = []
         var rest = self[...]
         while let start = rest.firstRange(of: "${".utf8)?.lowerBound,
@@ -123,7 +125,7 @@ extension [UInt8] {
     }
 
     /// Whether the text is empty, or has nothing but variables and the delimiters around them.
-    var isOnlyVariables: Bool {
+    package var isOnlyVariables: Bool {
         var rest = self
         for range in variableRanges.reversed() { rest.removeSubrange(range) }
         return isEmpty || rest.count < count && rest.allSatisfy(":{}\"' ".utf8.contains)
