@@ -81,6 +81,11 @@ package struct InitialVoters {
             let address = HostPort(anyHost: text[at..<colon].dropFirst()),
             !address.host.isEmpty, let directory = KafkaUUID(String(text[colon...].dropFirst()))
         else { throw wrong }
+        guard !DirectoryID.isReserved(directory) else {
+            throw Failure(
+                "The directory ID \(directory) in --initial-controllers is reserved.",
+                remedy: "Generate one with `martlet storage random-uuid`.")
+        }
         return Voter(
             nodeID: id, host: address.host, port: UInt16(address.port), directoryID: directory)
     }
