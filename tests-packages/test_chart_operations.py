@@ -250,6 +250,22 @@ def test_min_isr_follows_the_values_but_not_over_an_operator(release):
     await_min_isr(release, 2)
 
 
+def test_shorter_retention_needs_permission(release):
+    def values(retention_ms, **more):
+        topics = [{"name": "orders", "partitions": 1, "configs": {"retention.ms": retention_ms}}]
+        return SINGLE | {"provisioning": {"cluster": {"topics": topics}} | more}
+
+    def retention():
+        return release.tool("configs", "--describe", "--entity-type=topics", "--entity-name=orders")
+
+    release.deploy(values(7_200_000))
+    release.tool("console-producer", "--topic=orders", input="swift\n")
+    assert "martlet-provision" in release.deploy(values(3_600_000), code=1)
+    assert "retention.ms=7200000" in retention()
+    release.deploy(values(3_600_000, allowDataLoss=["orders"]))
+    assert "retention.ms=3600000" in retention()
+
+
 def test_maintenance_holds_a_pod_for_offline_commands(release):
     release.deploy(SINGLE, "--wait")
     release.tool("console-producer", "--topic=birds", input="swift\n")

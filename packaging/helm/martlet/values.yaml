@@ -134,6 +134,8 @@ provisioning:
   #  topics: [{name: orders, partitions: 6}]
   #  users: [{name: alice, password: "${env:ALICE}"}]
   #  acls: [{principal: "User:alice", resource: topic, name: orders, operations: [read, write]}]
+  # The topics that may lose records to a change of that file, such as a shorter retention.
+  allowDataLoss: []
 
 # The pods of that Job, of the checks before an upgrade, and of `helm test`. They take no sidecars.
 jobs:

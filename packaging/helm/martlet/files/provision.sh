@@ -1,6 +1,9 @@
 #!/bin/bash
 # Applies provisioning.cluster, and unregisters the brokers that a scale-down has removed.
-if [[ -f /etc/martlet/cluster.yaml ]]; then as_node apply -f /etc/martlet/cluster.yaml --wait 240 --update-secrets; fi
+# The nodes are super users, which a cluster does not reveal.
+if [[ -f /etc/martlet/cluster.yaml ]]; then
+    as_node apply -f /etc/martlet/cluster.yaml --wait 240 --update-secrets --assume-access "$@"
+fi
 
 # A registered broker receives replicas of new topics even while it is down.
 while

@@ -4,7 +4,7 @@
 terminationGracePeriodSeconds: 60
 container:
   ports: [{name: http, containerPort: 8082}]
-  readinessProbe: {httpGet: {{ toJson $get }}, periodSeconds: 2, timeoutSeconds: 5}
+  readinessProbe: {httpGet: {{ toJson (merge (dict "path" "/ready") $get) }}, periodSeconds: 2, timeoutSeconds: 5}
   livenessProbe: {httpGet: {{ toJson $get }}, timeoutSeconds: 5, failureThreshold: 6}
 {{- end }}
 

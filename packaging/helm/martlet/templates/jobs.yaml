@@ -71,7 +71,9 @@ spec:
   backoffLimit: 3
   activeDeadlineSeconds: 1800
   template:
-    {{- include "martlet.pod" (merge (dict "component" "provision" "scripts" (list "provision")
+    {{- $args := list }}
+    {{- with .Values.provisioning.allowDataLoss }}{{ $args = list "--allow-data-loss" (join "," .) }}{{ end }}
+    {{- include "martlet.pod" (merge (dict "component" "provision" "scripts" (list "provision") "args" $args
       "passwords" (list "node" "admin") "config" (ternary "" (toYaml $cluster) (empty $cluster))) $job) | nindent 4 }}
 ---
 {{- $test := include "martlet.pod" (merge (dict "component" "test" "scripts" (list "test")
