@@ -588,7 +588,7 @@ let testTargets: [Target] = [
     tests(
         "Client/MartletClient",
         ["InMemoryTracing", "MartletTesting", "MetricsTestKit", "TestSupport"]),
-    tests("Client/ClusterFile"),
+    tests("Client/ClusterFile", ["KafkaWire"]),
     tests("Client/Rebalancing"),
     tests("Client/RecordDecoding", ["TestSupport"]),
     tests("Client/SharedFetching", ["MartletTesting"]),

@@ -188,6 +188,36 @@ def test_pruned_configs_keep_tiered_and_superseded_records(new_site, tmp_path):
     wait_for(lambda: all(offset > 0 for _, offset, *_ in site.read("tiered", "history")), "loss of records")
 
 
+def test_a_hidden_topic_is_not_taken_for_a_new_one(new_site):
+    site = new_site()
+    site.apply(topics(secret={}) | {"acls": [acl("ops")]})
+    file = topics(secret={"retention.ms": -1}) | broker("default", {"log.retention.ms": 1})
+    before = site.export()
+    errors = site.apply(file, "--allow-data-loss", "log.retention.ms", user="ops", code=1).stderr
+    assert "may not describe the topic secret" in errors and site.export() == before
+
+
+def test_the_defaults_of_a_stopped_broker_are_unknown(new_cluster):
+    cluster = new_cluster(roles=["broker,controller", "broker"], default_replication_factor=2, min_insync_replicas=1)
+    cluster.start()
+    node = cluster.node(1)
+
+    def apply(configs):
+        command = [BINARY, "apply", "--bootstrap-server", node.bootstrap, "-f", "-", "--prune", "configs"]
+        return subprocess.run(command, input=json.dumps(topics(t=configs)), capture_output=True, text=True, check=False)
+
+    assert apply({"retention.ms": HOUR}).returncode == 0
+    producer = Producer({"bootstrap.servers": node.bootstrap})
+    producer.produce("t", b"a")
+    assert producer.flush(30) == 0
+    cluster.node(2).stop()
+    wait_for(lambda: wire.brokers(node.port) == [1], "the stop")
+    assert "the unknown default of a stopped broker" in apply({}).stderr
+    cluster.node(2).start()
+    cluster.healed()
+    assert apply({}).returncode == 0
+
+
 def test_defaults_count_for_the_topics_that_inherit_them(new_site):
     site = new_site({"log.retention.hours": 2})
     forever, short = {"retention.ms": -1}, {"log.retention.ms": 1}

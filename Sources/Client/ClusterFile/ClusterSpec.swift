@@ -49,6 +49,8 @@ package struct ClusterSpec: Sendable {
         package var inherited: [String: String] = [:]
         /// Whether a partition of a cluster's topic has no leader.
         package var isOffline = false
+        /// Whether a replica of a topic is on a stopped broker, or in a failed directory.
+        package var hasOfflineReplicas = false
 
         package init(_ owner: Owner, configs: [String: Setting] = [:], place: Place = .cluster) {
             self.owner = owner

@@ -21,6 +21,10 @@ extension ACL {
         if user.hasPrefix("User:") {
             return "The principal \(principal.yaml) has two types. Write \(user.yaml)."
         }
+        if user.contains(",User:") || user.contains(", User:") || user.contains(";User:") {
+            return
+                "The principal \(principal.yaml) is one name, not a list. Write one ACL for each."
+        }
         // The subject of a wildcard certificate, such as CN=*.example.com, is a real name.
         guard user != Self.wildcard, user.contains("*"), !user.contains("=*.") else { return nil }
         return "The * in the principal \(principal.yaml) is not a wildcard. List each user, or "

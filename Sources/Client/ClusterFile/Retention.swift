@@ -3,13 +3,18 @@ import KafkaConfig
 /// The effective configs that determine which records a topic keeps on one broker.
 struct Retention: Equatable {
     /// The topic configs that matter.
-    static let topicKeys = [
-        "cleanup.policy", "retention.ms", "retention.bytes", "local.retention.ms",
-        "local.retention.bytes", "remote.storage.enable", "remote.log.copy.disable",
-        "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms",
-        "min.cleanable.dirty.ratio", "segment.ms", "segment.bytes", uncleanElection,
-        "martlet.table.mode", "martlet.table.retention.wait.ms", tableRequest,
-    ]
+    static let topicKeys =
+        [
+            "cleanup.policy", "retention.ms", "retention.bytes", "local.retention.ms",
+            "local.retention.bytes", "remote.storage.enable", "remote.log.copy.disable",
+            "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms",
+            "min.cleanable.dirty.ratio", uncleanElection, "martlet.table.mode",
+            "martlet.table.retention.wait.ms", tableRequest, internalSegmentBytes,
+        ] + segmentKeys
+    /// The limits of the active segment, which is neither compacted nor deleted for the log's size.
+    private static let segmentKeys = ["segment.ms", "segment.bytes", "segment.index.bytes"]
+    /// Replaces `segment.bytes` if it is set.
+    private static let internalSegmentBytes = "internal.segment.bytes"
     /// The broker configs that matter and that no topic can override.
     static let brokerKeys = ["martlet.tombstone.grace.ms", "martlet.remote.resume.enable"]
     static let uncleanElection = "unclean.leader.election.enable"
@@ -32,6 +37,11 @@ struct Retention: Equatable {
                 return "local." + key
             }
         }
+        if deletionLimit("retention.bytes") < .max {
+            // Uploads close segments too.
+            if isTiered, !old.isTiered { return "remote.storage.enable" }
+            if let key = keyClosingSegments(of: old) { return key }
+        }
         if has("compact"), keepsHistory, let key = keyHasteningCompaction(of: old) { return key }
         if tableWaitMs < old.tableWaitMs, removesRecords {
             return hasTable ? "martlet.table.retention.wait.ms" : "martlet.table.mode"
@@ -52,13 +62,25 @@ struct Retention: Equatable {
     }
 
     private func keyHasteningCompaction(of old: Retention) -> String? {
-        // The active segment is never compacted, so its limits delay compaction too.
         let delays = [
             "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms",
-            "martlet.tombstone.grace.ms", "segment.ms", "segment.bytes",
+            "martlet.tombstone.grace.ms",
         ]
         return delays.first { limit($0) < old.limit($0) }
+            ?? keyClosingSegments(of: old)
             ?? (dirtyRatio < old.dirtyRatio ? "min.cleanable.dirty.ratio" : nil)
+    }
+
+    private func keyClosingSegments(of old: Retention) -> String? {
+        Self.segmentKeys.first { limit($0) < old.limit($0) }
+            ?? (segmentBytes < old.segmentBytes ? Self.internalSegmentBytes : nil)
+    }
+
+    private var segmentBytes: Int64 {
+        guard case .number(let bytes)? = values[Self.internalSegmentBytes] else {
+            return limit("segment.bytes")
+        }
+        return bytes
     }
 
     private func isOn(_ key: String) -> Bool { values[key] == .boolean(true) }

@@ -107,7 +107,11 @@ package struct RetentionReview: Sendable {
                 }
             guard let key else { continue }
             let before = old.values[key]?.description.yaml ?? "no value"
-            let after = new.values[key]?.description.yaml ?? "a default that this user cannot read"
+            let after =
+                new.values[key]?.description.yaml
+                ?? (topic.hasOfflineReplicas
+                    ? "the unknown default of a stopped broker"
+                    : "a default that this user cannot read")
             return RecordLoss(
                 name: name, needsRecords: !topic.isOffline && key != Retention.tableRequest,
                 place: place,
@@ -121,7 +125,26 @@ package struct RetentionReview: Sendable {
     private func retentions(of name: String, _ state: State) -> [Retention] {
         let defaults =
             state.brokers.isEmpty ? topics[name].map { [Retention(inheritedBy: $0)] } : nil
-        return (defaults ?? state.defaults).map { $0.overridden(by: state.topics[name] ?? [:]) }
+        return ((defaults ?? state.defaults) + stoppedBroker(of: name, state)).map {
+            $0.overridden(by: state.topics[name] ?? [:])
+        }
+    }
+
+    /// Returns what a topic inherits on a stopped broker, if it has a replica there. Only the
+    /// cluster's defaults are known, and the broker's own configs may override even those.
+    private func stoppedBroker(of name: String, _ state: State) -> [Retention] {
+        guard topics[name]?.hasOfflineReplicas == true else { return [] }
+        var broker = BrokerLayers(id: -1)
+        broker.shared = state.brokers.first?.shared ?? [:]
+        var retention = Retention(broker)
+        for key in Retention.topicKeys + Retention.brokerKeys {
+            let synonyms =
+                Retention.brokerKeys.contains(key) ? [key] : TopicConfigs.synonyms(key).map(\.name)
+            let isKnown =
+                synonyms.contains { broker.shared[$0] != nil } && initial.topics[name]?[key] == nil
+            if !synonyms.isEmpty, !isKnown { retention.values[key] = nil }
+        }
+        return [retention]
     }
 
     /// Returns the losses of deleted topics, and of those that the user may not describe.

@@ -24,6 +24,7 @@ private func user(_ name: String) -> String { "users: [{name: '\(name)', passwor
         (acl(principal: "User: a"), "Write User:a."),
         (acl(principal: "User:"), "has no name"), (acl(principal: "User:User:a"), "Write User:a."),
         (acl(principal: "User:app-*"), "not a wildcard"),
+        (acl(principal: "User:a,User:b"), "not a list"),
         (acl(name: "orders*"), "'name: orders' and 'pattern: prefixed'"),
         (acl("group", name: "app-*", ", pattern: prefixed"), "'name: app-'"),
         (acl(name: "*", ", pattern: prefixed"), "Remove 'pattern'"),

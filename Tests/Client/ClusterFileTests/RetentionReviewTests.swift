@@ -6,10 +6,13 @@ import Testing
 /// Returns the plan that prunes everything, and its losses. Each broker has the file `files[id]`.
 private func review(
     _ before: String, _ after: String, files: [[String: String]] = [[:]], hidesTopics: Bool = false,
-    isOffline: Bool = false
+    isOffline: Bool = false, hasStoppedBroker: Bool = false
 ) throws -> (plan: ClusterPlan, losses: [RecordLoss]) {
     var current = try spec(before)
-    for index in current.resources.indices { current.resources[index].isOffline = isOffline }
+    for index in current.resources.indices {
+        current.resources[index].isOffline = isOffline
+        current.resources[index].hasOfflineReplicas = hasStoppedBroker
+    }
     func configs(_ owner: ClusterSpec.Owner) -> [String: String] {
         current.resources.first { $0.owner == owner }?.configs.compactMapValues(\.value) ?? [:]
     }
@@ -33,6 +36,7 @@ private func file(_ topic: String, default shared: String = "", name: String = "
 
 private let compact = "cleanup.policy: compact, "
 private let tiered = "remote.storage.enable: true, "
+private let small = "retention.bytes: 100, "
 private let table = "martlet.table.mode: append, "
 
 @Suite struct RetentionReviewTests {
@@ -50,6 +54,10 @@ private let table = "martlet.table.mode: append, "
             "local.retention.ms"
         ),
         (table, "", "martlet.table.mode"),
+        (compact, compact + "segment.index.bytes: 99", "segment.index.bytes"),
+        (compact, compact + "internal.segment.bytes: 99", "internal.segment.bytes"),
+        (small, small + "segment.ms: 9", "segment.ms"),
+        (small, small + tiered, "remote.storage.enable"),
         (table, table + "martlet.table.retention.wait.ms: 0", "martlet.table.retention.wait.ms"),
         (table, table + "martlet.table.request: a", "martlet.table.request"),
     ])
@@ -96,6 +104,20 @@ private let table = "martlet.table.mode: append, "
         #expect(
             try review(hour, file(""), files: [[:], ["log.retention.minutes": "59"]]).losses.count
                 == 1)
+    }
+
+    @Test func aRemovalMayRevealTheDefaultOfAStoppedBroker() throws {
+        func loses(_ before: String, _ after: String) throws -> Bool {
+            try !review(before, after, hasStoppedBroker: true).losses.isEmpty
+        }
+        let long = "log.retention.ms: -1"
+        let lag = "log.cleaner.min.compaction.lag.ms: 0"
+        #expect(try loses(file("retention.ms: 1", default: long), file("", default: long)))
+        #expect(try !loses(file("retention.ms: 1"), file("retention.ms: 2")))
+        #expect(try !loses(file(""), file("retention.ms: -1", default: long)))
+        #expect(try !loses(file(compact), file(compact, default: lag)))
+        let ratio = "log.cleaner.min.cleanable.ratio: 0.5"
+        #expect(try loses(file(compact, default: ratio), file(compact)))
     }
 
     @Test func whatTheUserCannotReadCountsAsALoss() throws {

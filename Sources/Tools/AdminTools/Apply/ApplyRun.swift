@@ -35,6 +35,7 @@ struct ApplyRun {
         let current = try read()
         try comparePasswords(current)
         var plan = ClusterPlan(from: current, to: wanted, options)
+        try cluster.checkNewTopics(of: plan)
         let review = try cluster.retentionReview(of: plan, current)
         let losses = plan.minimizeLosses(review, except: expendable)
         for change in plan.changes {
@@ -100,7 +101,11 @@ struct ApplyRun {
         let real = losses.filter { !$0.needsRecords || filled.contains($0.name) }
         guard !real.isEmpty else { return true }
         for loss in real.prefix(Self.maxExplainedLosses) { report(loss.place, loss.reason) }
-        let permitted = expendable.union(real.map(\.name)).sorted().joined(separator: ",")
+        if expendable.contains(where: { $0.contains("*") }) {
+            console.error("--allow-data-loss takes names, not wildcards.")
+        }
+        let permitted = expendable.filter { !$0.contains("*") }.union(real.map(\.name)).sorted()
+            .joined(separator: ",")
         console.error(
             "The changes may delete records. Correct the file, or add --allow-data-loss "
                 + permitted)

@@ -211,6 +211,7 @@ struct ClusterConnection {
             // A partition has additional replicas while it is being reassigned.
             topic.replicationFactor = partitions.map { Int16(clamping: $0.replicas.count) }.min()
             topic.isOffline = partitions.contains { $0.leader == nil }
+            topic.hasOfflineReplicas = partitions.contains { !$0.offlineReplicas.isEmpty }
             topics[detail(name), default: []].append(topic)
         }
         return try withConfigs(topics[.configs] ?? [])

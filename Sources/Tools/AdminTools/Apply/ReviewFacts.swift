@@ -48,6 +48,24 @@ extension ClusterConnection {
         return facts
     }
 
+    /// Throws if the user may not describe a topic that the plan creates. It may exist, and its
+    /// configs would then be neither compared nor set.
+    func checkNewTopics(of plan: ClusterPlan) throws {
+        var places: [String: Place] = [:]
+        for change in plan.changes {
+            if case .createTopic(let name, _) = change.action { places[name] = change.place }
+        }
+        var described: [AccessRight: Bool] = [:]
+        try retrying { described = try rights(onTopics: places.keys.sorted()) }
+        for (name, place) in places.sorted(by: { $0.key < $1.key })
+        where described[.init(.describe, topic: name)] == false {
+            throw ClusterFileError(
+                place,
+                "This user may not describe the topic \(name), which may exist. Grant it "
+                    + "DESCRIBE on the topic first, or remove the topic from the file.")
+        }
+    }
+
     /// Returns whether the user may describe an unused topic while an ACL denies that to all.
     func testsAsSuperUser() throws -> Bool {
         let name = "martlet-apply-test-\(UInt32.random(in: 0...UInt32.max))"
