@@ -14,6 +14,8 @@ import Testing
         "jdbc:mysql://db:3306/shop?Password=<sé same>", "jdbc:mysql://u:<sesame>@db/shop",
         "jdbc:mysql://address=(host=h)(password=<sesame>)/shop",
         "jdbc:mysql://(host=h,password1=<sesame>)/shop",
+        "host=h password=<se;same> dbname=d", "password=<'se \\' same'> host=h",
+        "u:<se@same>@tcp(h:3306)/db",
         "jdbc:sqlserver://db:1433;user=a@b;password=<{se;sa}}me}>;encrypt=true",
         "jdbc:db2://db:50000/shop:password=<se&same>;", "jdbc:databricks://h;UID=a;PWD=<sesame>",
         "jdbc:oracle:thin:app/<sesame>@//db:1521/x", "jdbc:oracle:thin:app/<\"se@same\">@db:1521:x",
@@ -44,6 +46,11 @@ import Testing
         #expect(
             Secrets(config, resolved: config).hide("se same, other, x://u:p@h, p")
                 == "[hidden], [hidden], x://u:[hidden]@h, p")
+    }
+
+    @Test func messagesHideTheLiteralBesideAVariable() {
+        let secrets = Secrets(["password": "sesame${env:A}"], resolved: ["password": "sesameother"])
+        #expect(secrets.hide("sesame${env:A}, sesameother") == "[hidden]${env:A}, [hidden]")
     }
 
     @Test func anEditedURLKeepsThePasswordOfEachUser() {

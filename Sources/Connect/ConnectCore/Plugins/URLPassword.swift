@@ -3,6 +3,7 @@
 ///     scheme://user:PASSWORD@host            jdbc:oracle:thin:user/PASSWORD@host
 ///     scheme://host?a=1&password=PASSWORD    jdbc:sqlserver://host;a=1;password={PASSWORD}
 ///     jdbc:mysql://(host=h,password=PASSWORD)
+///     host=h password=PASSWORD dbname=d      user:PASSWORD@tcp(host)/db
 package struct URLPassword {
     /// The user or the parameter, with its delimiter.
     package let label: [UInt8]
@@ -15,11 +16,15 @@ package struct URLPassword {
         "accountkey", "secretkey", "privatekey", "signature",
     ]
 
+    /// What follows the password in a data source name of Go's MySQL driver.
+    private static let goProtocol = "@tcp("
+
     /// Returns the passwords in a config value, in order. A variable is not a password.
     package static func all(in value: String) -> [URLPassword] {
         let text = Array(value.utf8)
-        let isAddress = ["://", "jdbc:", ";"].contains { text.contains($0.utf8) }
-        guard isAddress else { return [] }
+        let isLibpq = text[...].isLibpqString
+        let isAddress = ["://", "jdbc:", ";", goProtocol].contains { text.contains($0.utf8) }
+        guard isAddress || isLibpq else { return [] }
         // A variable contains delimiters. As digits, it can be a host, a port or a user.
         var masked = text
         for range in text.variableRanges {
@@ -27,7 +32,9 @@ package struct URLPassword {
                 range, with: repeatElement(.init(ascii: "0"), count: range.count))
         }
         let scan = masked[...]
-        let found = inAuthorities(scan) + inOracleURLs(scan) + inParameters(scan)
+        let found =
+            inAuthorities(scan) + inOracleURLs(scan) + inGoAddress(scan)
+            + inParameters(scan, isLibpq: isLibpq)
         var all: [URLPassword] = []
         for password in found.sorted(by: { $0.range.lowerBound < $1.range.lowerBound })
         where !Array(text[password.range]).isOnlyVariables {
@@ -80,6 +87,14 @@ package struct URLPassword {
             }
     }
 
+    private static func inGoAddress(_ text: ArraySlice<UInt8>) -> [URLPassword] {
+        let user = text.prefix(before: ":")
+        guard !text.contains("://".utf8),
+            let end = text.ranges(of: goProtocol.utf8).last?.lowerBound, user.endIndex < end
+        else { return [] }
+        return [URLPassword(label: Array(text[...user.endIndex]), range: user.endIndex + 1..<end)]
+    }
+
     /// Returns the start of `text` up to the `@` before a host. Users do not always escape the
     /// characters of a password, so it may contain `@` and `/`.
     private static func beforeHost(_ text: ArraySlice<UInt8>, label: [UInt8]) -> URLPassword? {
@@ -89,7 +104,7 @@ package struct URLPassword {
         return URLPassword(label: label, range: text.startIndex..<end)
     }
 
-    private static func inParameters(_ text: ArraySlice<UInt8>) -> [URLPassword] {
+    private static func inParameters(_ text: ArraySlice<UInt8>, isLibpq: Bool) -> [URLPassword] {
         text.indices.filter { text[$0] == UInt8(ascii: "=") }.compactMap { equals in
             let before = text[..<equals].lastIndex { !$0.isInName }
             let name = text[(before.map { $0 + 1 } ?? text.startIndex)..<equals]
@@ -104,7 +119,7 @@ package struct URLPassword {
                 case "(", ",": ")"
                 default: ";"
                 }
-            let value = rest.quoted ?? rest.prefix(before: ends)
+            let value = isLibpq ? rest.libpqValue : rest.quoted ?? rest.prefix(before: ends)
             return URLPassword(label: Array(text[name.startIndex...equals]), range: value.indices)
         }
     }
@@ -124,6 +139,14 @@ extension [UInt8] {
         return ranges
     }
 
+    /// The pieces of the text that are not variables.
+    package var literals: [String] {
+        let bounds = [0] + variableRanges.flatMap { [$0.lowerBound, $0.upperBound] } + [count]
+        return stride(from: 0, to: bounds.count, by: 2).map {
+            String(decoding: self[bounds[$0]..<bounds[$0 + 1]], as: UTF8.self)
+        }
+    }
+
     /// Whether the text is empty, or has nothing but variables and the delimiters around them.
     package var isOnlyVariables: Bool {
         var rest = self
@@ -135,6 +158,26 @@ extension [UInt8] {
 extension ArraySlice<UInt8> {
     /// Returns the bytes before the first one of `ends`.
     fileprivate func prefix(before ends: String) -> Self { prefix { !ends.utf8.contains($0) } }
+
+    /// Whether the text is PostgreSQL's list of `keyword=value` pairs with spaces between them.
+    fileprivate var isLibpqString: Bool {
+        let keyword = prefix { $0.isInName }
+        return dropFirst(keyword.count).first == UInt8(ascii: "=")
+            && !prefix(before: " ").contains(UInt8(ascii: ";"))
+            && [" host=", " hostaddr=", " dbname=", " user=", " password="].contains {
+                contains($0.utf8)
+            }
+    }
+
+    /// The value of such a pair that the text starts with. A backslash escapes the next byte.
+    fileprivate var libpqValue: Self {
+        let isQuoted = first == UInt8(ascii: "'")
+        var index = isQuoted ? startIndex + 1 : startIndex
+        while index < endIndex, self[index] != (isQuoted ? UInt8(ascii: "'") : UInt8(ascii: " ")) {
+            index += self[index] == UInt8(ascii: "\\") ? 2 : 1
+        }
+        return self[..<Swift.min(isQuoted ? index + 1 : index, endIndex)]
+    }
 
     /// The value in quotes or braces that the text starts with, including them. Inside it, the
     /// closing character is doubled.

@@ -33,6 +33,9 @@ public struct Secrets: Sendable {
                 // Also redact the variable's own value: it may be only part of the config value,
                 // and may appear in a message on its own.
                 values += given.secretParts(in: value)
+                if isPassword, shown == Self.placeholder {
+                    values += Array(given.utf8).literals.map { ($0, Self.placeholder) }
+                }
             } else if isPassword || inURLs.contains(where: { $0.count < Self.minLength }) {
                 // A plugin receives the value without the spaces around it.
                 values += Set([value, value.javaTrimmed])
