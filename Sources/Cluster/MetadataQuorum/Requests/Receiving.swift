@@ -106,9 +106,9 @@ extension QuorumMessage {
         case .endQuorumEpoch: return EndQuorumEpochResponse(errorCode: code)
         case .fetch: return FetchResponse(errorCode: code)
         case .fetchSnapshot: return FetchSnapshotResponse(errorCode: code)
-        case .describeQuorum: return DescribeQuorumResponse(errorCode: code)
-        case .addRaftVoter: return AddRaftVoterResponse(errorCode: code)
-        case .removeRaftVoter: return RemoveRaftVoterResponse(errorCode: code)
+        case .describeQuorum: return DescribeQuorumResponse(errorCode: code, errorMessage: nil)
+        case .addRaftVoter: return AddRaftVoterResponse(errorCode: code, errorMessage: nil)
+        case .removeRaftVoter: return RemoveRaftVoterResponse(errorCode: code, errorMessage: nil)
         case .updateRaftVoter: return UpdateRaftVoterResponse(errorCode: code)
         }
     }
