@@ -186,7 +186,7 @@ import Testing
         ])
         let entry = try describe(cluster, .broker(1), "num.network.threads")
         #expect(entry.value == "3" && entry.configSource == ConfigSource.staticBroker.rawValue)
-        #expect(cluster.controller.brokerConfigs.number(.numNetworkThreads) == 3)
+        #expect(cluster.controller.brokerConfigs.numberIfSet(.numNetworkThreads) == 3)
         let other = try set(&cluster, .broker(1), ["log.cleaner.threads": "2"])
         expectError(other.errorCode, other.errorMessage, is: .none)
         let request = IncrementalAlterConfigsRequest(resources: [

@@ -48,7 +48,9 @@ import Testing
 
     @Test mutating func responseTimesOutOnceAndItsWriteStays() {
         shard.settings.commitTimeoutMs = 100
-        activate()
+        let machine = CounterMachine()
+        activate(machine)
+        machine.deadline = nil
         _ = run { $0.add([1], for: Caller(loop: 0, request: 1)) }
         let later = ClockReading(wallMs: 1050, monotonicMs: 55)
         _ = shard.run(&log, now: later) { $0.add([2], for: Caller(loop: 0, request: 2)) }

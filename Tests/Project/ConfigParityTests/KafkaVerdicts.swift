@@ -8,10 +8,14 @@ enum KafkaVerdicts {
         /// `+` for accepted, `r` for INVALID_REQUEST and `-` for any other error.
         let verdict: Character
 
-        /// Whether the configs name a Java security provider, which is unsupported, or have the
+        /// Whether the configs name a Java class that is unsupported, or have the
         /// value NaN, which passes Kafka's range checks.
         var isRejectedOnPurpose: Bool {
-            configs.values.contains("NaN") || configs["security.providers"]?.isEmpty == false
+            let keys = [
+                "security.providers", "group.share.persister.class.name",
+                "group.share.dlq.manager.class.name",
+            ]
+            return configs.values.contains("NaN") || keys.contains { configs[$0]?.isEmpty == false }
         }
     }
 

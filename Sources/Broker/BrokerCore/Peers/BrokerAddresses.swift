@@ -12,6 +12,14 @@ extension BrokerView {
         broker == settings.nodeID.rawValue ? nil : endpoint(of: BrokerID(broker))
     }
 
+    /// Returns why a registered broker has no endpoint, or `nil` if it has one or is not
+    /// registered.
+    func missingListener(of broker: BrokerID) -> String? {
+        guard image.brokers[broker.rawValue] != nil, endpoint(of: broker) == nil else { return nil }
+        return "it has no listener \(settings.replication.listener); give all brokers the same "
+            + "inter.broker.listener.name"
+    }
+
     /// Returns the remote coordinator of a transactional id, or `nil` if this broker is the
     /// coordinator or there is none.
     func remoteCoordinator(

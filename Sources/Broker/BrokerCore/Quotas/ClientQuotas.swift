@@ -90,7 +90,8 @@ final class ClientQuotas: @unchecked Sendable {
     )] {
         let kind = ClientQuotaKind.mutations
         return lock.locked { buckets.filter { $0.key.kind == kind } }.compactMap { share, bucket in
-            let (user, clientID) = (share.user?.string ?? "", share.clientID?.string ?? "")
+            let user = share.user?.string ?? ""
+            let clientID = share.clientID?.string ?? ""
             guard let found = quotas.limit(kind.rawValue, user: user, clientID: clientID) else {
                 return nil
             }

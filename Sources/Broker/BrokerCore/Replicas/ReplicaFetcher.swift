@@ -346,16 +346,17 @@ final class ReplicaFetcher: Resumable {
     }
 
     private func reportMissingListener(on loop: BrokerLoop) {
-        let leader = id.leader.rawValue
-        guard missingListener == nil, loop.view.image.brokers[leader] != nil else { return }
-        let reason =
-            "it has no listener \(loop.view.settings.replication.listener); give all brokers "
-            + "the same inter.broker.listener.name"
+        guard missingListener == nil, let reason = loop.view.missingListener(of: id.leader) else {
+            return
+        }
         missingListener = reason
-        loop.emit(
-            .report(
-                .replication(
-                    .fetchFailed(leader: leader, partitions: partitions.count, reason: reason))))
+        reportFailure(reason, on: loop)
+    }
+
+    private func reportFailure(_ reason: String, on loop: BrokerLoop) {
+        let event = ReplicationEvent.fetchFailed(
+            leader: id.leader.rawValue, partitions: partitions.count, reason: reason)
+        loop.emit(.report(.replication(event)))
     }
 
     /// Backs off after a connection failure.
@@ -368,12 +369,7 @@ final class ReplicaFetcher: Resumable {
             reason, wasRefused: wasRefused, maxMs: loop.view.settings.replication.backoffMs,
             now: now, using: &loop.random)
         if connectionReports.shouldReport(failures: backoff.failures, now: now) {
-            loop.emit(
-                .report(
-                    .replication(
-                        .fetchFailed(
-                            leader: id.leader.rawValue, partitions: partitions.count, reason: reason
-                        ))))
+            reportFailure(reason, on: loop)
         }
         loop.delayed.resume(self, at: instant)
     }

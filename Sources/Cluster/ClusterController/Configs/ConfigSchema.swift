@@ -182,7 +182,9 @@ extension Controller {
         guard let broker = Int32(resource.name).flatMap({ image.brokers[$0] }) else { return false }
         let existing =
             broker.endpoints.map(\.listener)
-            + brokerConfigs.list(.controllerListenerNames).map { $0.uppercased() }
+            + (settings.staticConfigs.listIfSet(.controllerListenerNames) ?? []).map {
+                $0.uppercased()
+            }
         return listeners(securedBy: key, among: configs)
             .contains { !existing.contains($0) }
     }

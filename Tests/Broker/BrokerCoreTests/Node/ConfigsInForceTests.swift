@@ -196,12 +196,12 @@ import Testing
         _ = node.controller.active?.write([
             .configRecord(
                 ConfigRecord(
-                    resourceType: 4, resourceName: "1", name: "listeners", value: "PLAINTEXT://:1"))
+                    resourceType: 4, resourceName: "1", name: "num.network.threads", value: "9"))
         ])
         node.controller.runUntilIdle()
         #expect(
             node.reports.all.contains {
-                $0.contains("does not apply these dynamic broker configs: listeners.")
+                $0.contains("does not apply these dynamic broker configs: num.network.threads.")
             })
     }
 

@@ -63,7 +63,8 @@ final class QuorumDriver {
         for effect in quorum.takeEffects() { pending.append(effect) }
         guard let effect = pending.popFirst() else { return nil }
         if voters != quorum.voters {
-            let (old, new) = (exchange(&voters, with: quorum.voters).names, voters.names)
+            let old = exchange(&voters, with: quorum.voters).names
+            let new = voters.names
             if old != new { context.report(.quorum(.votersChanged(from: old, to: new))) }
         }
         switch effect {
