@@ -9,12 +9,14 @@ struct Retention: Equatable {
             "local.retention.bytes", "remote.storage.enable", "remote.log.copy.disable",
             "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms",
             "min.cleanable.dirty.ratio", uncleanElection, "martlet.table.mode",
-            "martlet.table.retention.wait.ms", tableRequest, internalSegmentBytes,
+            "martlet.table.retention.wait.ms", tableRequest, internalSegmentBytes, indexInterval,
         ] + segmentKeys
     /// The limits of the active segment, which is neither compacted nor deleted for the log's size.
     private static let segmentKeys = ["segment.ms", "segment.bytes", "segment.index.bytes"]
     /// Replaces `segment.bytes` if it is set.
     private static let internalSegmentBytes = "internal.segment.bytes"
+    private static let indexInterval = "index.interval.bytes"
+    private static let timeIndexEntryBytes: Int64 = 12
     /// The broker configs that matter and that no topic can override.
     static let brokerKeys = ["martlet.tombstone.grace.ms", "martlet.remote.resume.enable"]
     static let uncleanElection = "unclean.leader.election.enable"
@@ -50,6 +52,14 @@ struct Retention: Equatable {
         return old.isTiered && old.isOn(resume) && !isOn(resume) ? resume : nil
     }
 
+    /// Returns a config that replaces an unknown value by one that is not unlimited.
+    func keyReplacingUnknown(of old: Retention, ownKeys: some Collection<String>) -> String? {
+        Self.topicKeys.first {
+            values[$0] != old.values[$0] && !ownKeys.contains($0) && limit($0) < .max
+                && !TopicConfigs.synonyms($0).isEmpty
+        }
+    }
+
     /// Returns whether a partition without a leader may now get one that lacks records.
     func electsUncleanly(unlike old: Retention) -> Bool {
         let off = ConfigValue.boolean(false)
@@ -74,6 +84,12 @@ struct Retention: Equatable {
     private func keyClosingSegments(of old: Retention) -> String? {
         Self.segmentKeys.first { limit($0) < old.limit($0) }
             ?? (segmentBytes < old.segmentBytes ? Self.internalSegmentBytes : nil)
+            ?? (indexedBytes < min(old.indexedBytes, segmentBytes) ? Self.indexInterval : nil)
+    }
+
+    /// The least that a segment holds when its index is full.
+    private var indexedBytes: Int64 {
+        limit("segment.index.bytes") / Self.timeIndexEntryBytes * limit(Self.indexInterval)
     }
 
     private var segmentBytes: Int64 {

@@ -118,7 +118,23 @@ package struct RetentionReview: Sendable {
                 reason: "The topic \(name) may lose records, because its \(key) would change"
                     + (showsValues ? " from \(before) to \(after)." : "."))
         }
-        return nil
+        return lossOfOfflinePartition(of: name, in: state, place)
+    }
+
+    /// No live broker has the records of a partition without a leader, so none shows how long they
+    /// are kept.
+    private func lossOfOfflinePartition(of name: String, in state: State, _ place: Place)
+        -> RecordLoss?
+    {
+        guard let topic = topics[name], topic.isOffline, topic.hasOfflineReplicas,
+            let old = retentions(of: name, initial).last,
+            let new = retentions(of: name, state).last,
+            let key = new.keyReplacingUnknown(of: old, ownKeys: topic.configs.keys)
+        else { return nil }
+        return RecordLoss(
+            name: name, needsRecords: false, place: place,
+            reason: "The topic \(name) may lose records, because its \(key) would replace the "
+                + "unknown default of a stopped broker.")
     }
 
     /// Returns a topic's retention on each broker.

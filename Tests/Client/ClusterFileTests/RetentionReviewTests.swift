@@ -55,6 +55,7 @@ private let table = "martlet.table.mode: append, "
         ),
         (table, "", "martlet.table.mode"),
         (compact, compact + "segment.index.bytes: 99", "segment.index.bytes"),
+        (compact, compact + "index.interval.bytes: 9", "index.interval.bytes"),
         (compact, compact + "internal.segment.bytes: 99", "internal.segment.bytes"),
         (small, small + "segment.ms: 9", "segment.ms"),
         (small, small + tiered, "remote.storage.enable"),
@@ -69,7 +70,8 @@ private let table = "martlet.table.mode: append, "
     @Test(arguments: [
         ("retention.ms: 1", "retention.ms: 2"), ("retention.ms: 1", ""), ("retention.bytes: 1", ""),
         (compact, compact + "retention.ms: 1"), ("cleanup.policy: [compact, delete]", compact),
-        ("", "cleanup.policy: []"), ("", "segment.ms: 1, delete.retention.ms: 0"),
+        ("", "cleanup.policy: []"), (compact, compact + "index.interval.bytes: 2048"),
+        ("", "segment.ms: 1, delete.retention.ms: 0"),
         ("", tiered + "local.retention.ms: 1"), (tiered, tiered + "remote.log.copy.disable: true"),
         (table + "retention.ms: -1", "retention.ms: -1"), ("", table),
         ("", "unclean.leader.election.enable: true"), (table + "martlet.table.request: a", table),
@@ -118,6 +120,18 @@ private let table = "martlet.table.mode: append, "
         #expect(try !loses(file(compact), file(compact, default: lag)))
         let ratio = "log.cleaner.min.cleanable.ratio: 0.5"
         #expect(try loses(file(compact, default: ratio), file(compact)))
+    }
+
+    @Test func anOfflinePartitionMayKeepMoreThanTheLiveBrokers() throws {
+        func loses(_ topic: String, _ shared: String) throws -> Bool {
+            try !review(
+                file(""), file(topic, default: shared), files: [["log.retention.ms": "2"]],
+                isOffline: true, hasStoppedBroker: true
+            ).losses.isEmpty
+        }
+        #expect(try loses("retention.ms: 3", ""))
+        #expect(try loses("", "log.retention.ms: 3"))
+        #expect(try !loses("retention.ms: -1", ""))
     }
 
     @Test func whatTheUserCannotReadCountsAsALoss() throws {

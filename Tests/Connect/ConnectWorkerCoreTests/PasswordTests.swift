@@ -48,6 +48,13 @@ import Testing
                 == "[hidden], [hidden], x://u:[hidden]@h, p")
     }
 
+    @Test func messagesHideThePartsOfAPasswordWithAComma() {
+        let config = ["url": "http://u:sesame,other@h"]
+        #expect(
+            Secrets(config, resolved: config).hide("http://u:sesame/a, other@h")
+                == "http://u:[hidden]/a, [hidden]@h")
+    }
+
     @Test func messagesHideTheLiteralBesideAVariable() {
         let secrets = Secrets(["password": "sesame${env:A}"], resolved: ["password": "sesameother"])
         #expect(secrets.hide("sesame${env:A}, sesameother") == "[hidden]${env:A}, [hidden]")

@@ -44,7 +44,10 @@ public struct Secrets: Sendable {
             for password in inURLs {
                 let isQuoted = password.first.map("{\"'".contains) == true
                 let bare = isQuoted ? String(password.dropFirst().dropLast()) : password
-                let forms = Set([password, bare, password.percentDecoded ?? password])
+                // A list of URLs is split at a comma in a password too.
+                let forms = Set(
+                    [password, bare, password.percentDecoded ?? password]
+                        + bare.split(separator: ",").map(String.init))
                 values += forms.map { ($0, Self.placeholder) }
             }
         }
