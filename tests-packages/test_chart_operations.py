@@ -250,6 +250,17 @@ def test_min_isr_follows_the_values_but_not_over_an_operator(release):
     await_min_isr(release, 2)
 
 
+def test_helm_test_fails_while_a_partition_is_offline(release):
+    release.deploy({"brokers": {"replicas": 3}, "restartGuard": {"enabled": False}}, "--wait")
+    release.tool("topics", "--create", "--topic=birds", "--replica-assignment=2")
+    release.helm("test", "martlet")
+    release.kubectl("scale", "statefulset", "martlet-broker", "--replicas=2")
+    release.wait_for(lambda: release.tool("topics", "--describe", "--unavailable-partitions"), "an offline partition")
+    release.helm("test", "martlet", code=1)
+    state = release.objects("pods")["martlet-test"]["status"]["containerStatuses"][0]["state"]
+    assert "Partitions have no leader" in state["terminated"]["message"]
+
+
 def test_shorter_retention_needs_permission(release):
     def values(retention_ms, **more):
         topics = [{"name": "orders", "partitions": 1, "configs": {"retention.ms": retention_ms}}]

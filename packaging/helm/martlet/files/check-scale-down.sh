@@ -11,5 +11,6 @@ fi
 surplus=$(surplus_brokers <<< "$topics")
 if [[ $surplus ]]; then
     fail "brokers.replicas=$BROKERS would remove brokers that hold replicas: $surplus." \
-        "First run: martlet rebalance execute --drain $surplus"
+        "First run this in a broker's pod: martlet rebalance execute --drain $surplus" \
+        "--bootstrap-server localhost:9094 --command-config /tmp/node.properties"
 fi
