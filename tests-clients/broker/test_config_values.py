@@ -109,7 +109,7 @@ def test_blanks_and_capitals_from_tools_count(start, tmp_path):
 def test_what_cannot_change_in_a_running_node_is_refused(start):
     _, admin = start()
     for changes, reason in [
-        ({"listeners": "PLAINTEXT://127.0.0.1:1"}, "restart"),
+        ({"num_network_threads": "4"}, "restart"),
         ({"num_io_threads": "17"}, "double"),
     ]:
         with pytest.raises(KafkaException, match=reason):

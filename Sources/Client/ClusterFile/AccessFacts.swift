@@ -37,7 +37,7 @@ package struct AccessFacts: Sendable {
 
     package init() {}
 
-    /// Returns a topic's name for each set of topics that the ACLs tell apart.
+    /// Returns a topic's name for each set of topics that the ACLs distinguish.
     package static func sampleTopics(for acls: [ACL]) -> [String] {
         let names = acls.filter { $0.resource == .topic && $0.name.hasOnlyTopicCharacters }
             .map { $0.pattern == .prefixed ? $0.name + unusedName : $0.name }

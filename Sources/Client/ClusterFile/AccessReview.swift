@@ -166,7 +166,7 @@ package struct AccessReview {
                 + " List an ACL that allows it to \(principal), and none that denies it.")
     }
 
-    /// Returns a candidate for each principal, address and setting that the ACLs tell apart.
+    /// Returns a candidate for each principal, address and setting that the ACLs distinguish.
     private func candidates(_ user: String?, _ settings: [Bool]) -> [Candidate] {
         let named = hosts.sortedByKey().compactMap { Principal($0.key) }
         // No ACL names the empty user, or covers the empty host.

@@ -2,7 +2,7 @@ import KafkaSecurity
 import KafkaText
 
 // Names that a cluster accepts, but that cannot mean what their author wants. Each description
-// says what the name would mean, and how to write what was probably intended.
+// gives the name's actual meaning, and the spelling that was probably intended.
 
 extension ACL {
     var probableMistake: String? {

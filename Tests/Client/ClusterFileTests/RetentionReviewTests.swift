@@ -44,23 +44,23 @@ private let table = "martlet.table.mode: append, "
         ("", "retention.ms: 1", "retention.ms"), ("retention.ms: -1", "", "retention.ms"),
         ("", "retention.bytes: 1", "retention.bytes"), ("", compact, "cleanup.policy"),
         (compact, "", "cleanup.policy"), ("cleanup.policy: []", "", "cleanup.policy"),
-        (compact + "min.compaction.lag.ms: 9", compact, "min.compaction.lag.ms"),
-        (compact, compact + "max.compaction.lag.ms: 9", "max.compaction.lag.ms"),
-        (compact, compact + "delete.retention.ms: 9", "delete.retention.ms"),
-        (compact + "min.cleanable.dirty.ratio: 1", compact, "min.cleanable.dirty.ratio"),
-        (compact, compact + "segment.ms: 9", "segment.ms"), (tiered, "", "remote.storage.enable"),
+        ("\(compact)min.compaction.lag.ms: 9", compact, "min.compaction.lag.ms"),
+        (compact, "\(compact)max.compaction.lag.ms: 9", "max.compaction.lag.ms"),
+        (compact, "\(compact)delete.retention.ms: 9", "delete.retention.ms"),
+        ("\(compact)min.cleanable.dirty.ratio: 1", compact, "min.cleanable.dirty.ratio"),
+        (compact, "\(compact)segment.ms: 9", "segment.ms"), (tiered, "", "remote.storage.enable"),
         (
-            tiered, tiered + "remote.log.copy.disable: true, local.retention.ms: 9",
+            tiered, "\(tiered)remote.log.copy.disable: true, local.retention.ms: 9",
             "local.retention.ms"
         ),
         (table, "", "martlet.table.mode"),
-        (compact, compact + "segment.index.bytes: 99", "segment.index.bytes"),
-        (compact, compact + "index.interval.bytes: 9", "index.interval.bytes"),
-        (compact, compact + "internal.segment.bytes: 99", "internal.segment.bytes"),
-        (small, small + "segment.ms: 9", "segment.ms"),
-        (small, small + tiered, "remote.storage.enable"),
-        (table, table + "martlet.table.retention.wait.ms: 0", "martlet.table.retention.wait.ms"),
-        (table, table + "martlet.table.request: a", "martlet.table.request"),
+        (compact, "\(compact)segment.index.bytes: 99", "segment.index.bytes"),
+        (compact, "\(compact)index.interval.bytes: 9", "index.interval.bytes"),
+        (compact, "\(compact)internal.segment.bytes: 99", "internal.segment.bytes"),
+        (small, "\(small)segment.ms: 9", "segment.ms"),
+        (small, "\(small)\(tiered)", "remote.storage.enable"),
+        (table, "\(table)martlet.table.retention.wait.ms: 0", "martlet.table.retention.wait.ms"),
+        (table, "\(table)martlet.table.request: a", "martlet.table.request"),
     ])
     func aTopicLoses(before: String, after: String, key: String) throws {
         let losses = try review(file(before), file(after)).losses
@@ -69,12 +69,12 @@ private let table = "martlet.table.mode: append, "
 
     @Test(arguments: [
         ("retention.ms: 1", "retention.ms: 2"), ("retention.ms: 1", ""), ("retention.bytes: 1", ""),
-        (compact, compact + "retention.ms: 1"), ("cleanup.policy: [compact, delete]", compact),
-        ("", "cleanup.policy: []"), (compact, compact + "index.interval.bytes: 2048"),
+        (compact, "\(compact)retention.ms: 1"), ("cleanup.policy: [compact, delete]", compact),
+        ("", "cleanup.policy: []"), (compact, "\(compact)index.interval.bytes: 2048"),
         ("", "segment.ms: 1, delete.retention.ms: 0"),
-        ("", tiered + "local.retention.ms: 1"), (tiered, tiered + "remote.log.copy.disable: true"),
-        (table + "retention.ms: -1", "retention.ms: -1"), ("", table),
-        ("", "unclean.leader.election.enable: true"), (table + "martlet.table.request: a", table),
+        ("", "\(tiered)local.retention.ms: 1"), (tiered, "\(tiered)remote.log.copy.disable: true"),
+        ("\(table)retention.ms: -1", "retention.ms: -1"), ("", table),
+        ("", "unclean.leader.election.enable: true"), ("\(table)martlet.table.request: a", table),
     ])
     func aTopicKeepsItsRecords(before: String, after: String) throws {
         #expect(try review(file(before), file(after)).losses.isEmpty)

@@ -6,7 +6,7 @@ package enum URLPasswords {
     /// The text that replaces a secret.
     package static let placeholder = "[hidden]"
 
-    /// Returns a text without the passwords and the secret parameters of its URLs.
+    /// Returns a string without the passwords and the secret parameters of its URLs.
     package static func hidden(in text: String) -> String {
         URLPassword.replacing(in: text) { _ in Array(placeholder.utf8) }
     }

@@ -13,17 +13,19 @@ extension ConnectAddOn: RunnableAddOn {
     }
 
     /// Returns the worker without starting it.
-    func worker() throws(ConfigError) -> NodeWorker {
-        let stray = try strayKeys()
-        return try NodeWorker(
+    func worker() throws(ConfigError) -> NodeWorker { try worker(without: try strayKeys()) }
+
+    private func worker(without stray: [String]) throws(ConfigError) -> NodeWorker {
+        try NodeWorker(
             node: properties.filter { !stray.contains($0.key) },
             connectors: StandaloneWorker.connectors + BuiltInConnectors.all,
             build: Version.text)
     }
 
     package func start() throws -> @Sendable () async -> Void {
-        let worker = try worker()
-        for key in try strayKeys() {
+        let stray = try strayKeys()
+        let worker = try worker(without: stray)
+        for key in stray {
             Logger(label: Self.label).warning(
                 "ignoring the variable \(variables[key] ?? ""): \(key) is not a Connect worker setting"
             )
