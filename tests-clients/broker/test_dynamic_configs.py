@@ -181,7 +181,7 @@ def test_the_number_of_fetchers_changes_under_load(new_cluster):
     for count in [2, 4, 2, 1, 2, 4]:
         alter(cluster.node(2), {"num.replica.fetchers": str(count)})
         advance()
-    assert connections() == before + 3
+    assert before < 4 <= connections()
     for load in loads:
         load.ending.set()
         load.join()

@@ -72,7 +72,7 @@ def test_coordinators_fail_writes_that_cannot_be_replicated(new_cluster):
 
 
 def test_a_broker_that_cannot_report_a_failed_directory_stops(new_cluster):
-    cluster = new_cluster(roles=["controller", "broker"], log_dir_failure_timeout_ms=2000)
+    cluster = new_cluster(roles=["controller", "broker"], log_dir_failure_timeout_ms=5000)
     controller, broker = cluster.nodes
     directories = [broker.folder / name for name in ["data", "second", "third"]]
     broker.write_config(

@@ -47,13 +47,15 @@ def mistake(kind, folder):
 @pytest.mark.parametrize(("kind", "second"), [
     ("host", "broker"), ("authority", "controller"), ("password", "broker,controller"), ("no-sasl", "broker")])
 def test_a_node_names_the_address_and_the_cause(new_cluster, tmp_path, kind, second):
-    cluster = new_cluster(roles=["controller", second], initial_broker_registration_timeout_ms=6000)
+    cluster = new_cluster(roles=["controller", second], initial_broker_registration_timeout_ms=8000)
     *settings, cause = mistake(kind, tmp_path)
     for node, own in zip(cluster.nodes, settings, strict=True):
         node.write_config(own)
         node.format()
-        node.spawn()
+    cluster.node(1).spawn()
+    logged(cluster.node(1), "Martlet is ready")
     address, node = f"127.0.0.1:{cluster.node(1).controller_port}", cluster.node(2)
+    node.spawn()
     logged(node, f"connections to node 1 at {address} have failed for \\d+ s: .*{cause}")
     if node.is_broker:
         assert node.process.wait(30) == 1

@@ -96,7 +96,7 @@ package struct RetentionReview: Sendable {
     ) -> RecordLoss? {
         guard let topic = topics[name] else { return nil }
         let keepsHistory = !Self.stateTopics.contains(name)
-        for (old, new) in zip(retentions(of: name, initial), retentions(of: name, state)) {
+        for (old, new) in comparisons(of: name, in: state) {
             let key =
                 if new.requestsTableChange(unlike: old) {
                     Retention.tableRequest
@@ -135,6 +135,17 @@ package struct RetentionReview: Sendable {
             name: name, needsRecords: false, place: place,
             reason: "The topic \(name) may lose records, because its \(key) would replace the "
                 + "unknown default of a stopped broker.")
+    }
+
+    /// Returns a topic's retention before and after, on each broker. Where that of a stopped broker
+    /// is unknown, it may have kept as much as any live one.
+    private func comparisons(of name: String, in state: State) -> [(Retention, Retention)] {
+        let pairs = Array(zip(retentions(of: name, initial), retentions(of: name, state)))
+        guard topics[name]?.hasOfflineReplicas == true, let (old, new) = pairs.last else {
+            return pairs
+        }
+        return pairs
+            + pairs.dropLast().map { live, _ in (old.completed(by: live), new.completed(by: live)) }
     }
 
     /// Returns a topic's retention on each broker.
@@ -231,6 +242,10 @@ extension Retention {
             guard text != nil || TopicConfigs.synonyms(key).isEmpty else { continue }
             values[key] = TopicConfigs.definition(key)?.value(text)
         }
+    }
+
+    fileprivate func completed(by other: Retention) -> Retention {
+        Retention(values: values.merging(other.values) { own, _ in own })
     }
 
     fileprivate func overridden(by configs: [String: String]) -> Retention {

@@ -122,6 +122,15 @@ private let table = "martlet.table.mode: append, "
         #expect(try loses(file(compact, default: ratio), file(compact)))
     }
 
+    @Test func aLiveBrokersOverrideDoesNotProtectAStoppedOne() throws {
+        let own = "{id: 0, configs: {log.retention.ms: -1}}"
+        let before = "{topics: [{name: t}], brokers: [\(own)]}"
+        let after =
+            "{topics: [{name: t}], brokers: [\(own), {id: default, configs: {log.retention.ms: 9}}]}"
+        #expect(try review(before, after).losses.isEmpty)
+        #expect(try review(before, after, hasStoppedBroker: true).losses.map(\.name) == ["t"])
+    }
+
     @Test func anOfflinePartitionMayKeepMoreThanTheLiveBrokers() throws {
         func loses(_ topic: String, _ shared: String) throws -> Bool {
             try !review(

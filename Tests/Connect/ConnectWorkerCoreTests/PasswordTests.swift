@@ -55,6 +55,17 @@ import Testing
                 == "http://u:[hidden]/a, [hidden]@h")
     }
 
+    @Test(arguments: ["u:sesame@h:9200", "http://a:1, u:sesame@h", "http://u:sesame?other@h"])
+    func anIrregularURLIsHidden(_ url: String) {
+        let config = ["connection.url": url, "principal": "User:me@REALM"]
+        let shown = Secrets.shown(config)
+        #expect(
+            shown["connection.url"]?.contains("sesame") == false
+                && shown["principal"] == "User:me@REALM")
+        #expect(Secrets.restored(shown, from: config) == config)
+        #expect(Secrets(config, resolved: config).hide("http://u:sesame") == "http://u:[hidden]")
+    }
+
     @Test func messagesHideTheLiteralBesideAVariable() {
         let secrets = Secrets(["password": "sesame${env:A}"], resolved: ["password": "sesameother"])
         #expect(secrets.hide("sesame${env:A}, sesameother") == "[hidden]${env:A}, [hidden]")

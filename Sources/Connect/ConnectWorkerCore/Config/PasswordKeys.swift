@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 
 /// The keys of one connector or task config whose whole value is a secret.
 public struct PasswordKeys: Sendable {
@@ -70,9 +71,28 @@ public struct PasswordKeys: Sendable {
         declared.contains(name) || Self.endings.contains(where: name.lowercased().hasSuffix)
     }
 
+    /// Returns the passwords in a URL key's addresses that omit their scheme. Only the key's name
+    /// distinguishes these from other text, such as a Kerberos principal.
+    static func passwords(inBareURLs value: String, of name: String) -> [String] {
+        guard name.hasSuffix("url") || name.hasSuffix("urls"), !value.contains("jdbc:") else {
+            return []
+        }
+        let addresses =
+            value.contains("://")
+            ? value.split(separator: ",").filter { !$0.contains("://") } : [value[...]]
+        return addresses.filter { $0.contains("@") && URLPassword.all(in: String($0)).isEmpty }
+            .flatMap { address in
+                let url = "http://" + address.javaTrimmed
+                return URLPassword.all(in: url).map { $0.text(in: url) }
+            }
+    }
+
     /// Returns a value as it may be displayed. Config provider variables are not secrets.
     package func shown(_ value: String, of name: String) -> String {
-        guard contains(name) || undetermined.contains(name) else {
+        guard
+            contains(name) || undetermined.contains(name)
+                || !Self.passwords(inBareURLs: value, of: name).isEmpty
+        else {
             return URLPassword.replacing(in: value) { _ in Array(Secrets.placeholder.utf8) }
         }
         return Array(value.utf8).isOnlyVariables ? value : Secrets.placeholder

@@ -25,7 +25,9 @@ public struct Secrets: Sendable {
         for (name, given) in config {
             guard let value = resolved[name] else { continue }
             let isPassword = passwords.contains(name) || name.hasSuffix("credentials")
-            let inURLs = URLPassword.all(in: given).map { $0.text(in: given) }
+            let inURLs =
+                URLPassword.all(in: given).map { $0.text(in: given) }
+                + PasswordKeys.passwords(inBareURLs: given, of: name)
             let shown = (passwords.contains(name) ? passwords : PasswordKeys())
                 .shown(given, of: name)
             if value != given {
@@ -44,10 +46,10 @@ public struct Secrets: Sendable {
             for password in inURLs {
                 let isQuoted = password.first.map("{\"'".contains) == true
                 let bare = isQuoted ? String(password.dropFirst().dropLast()) : password
-                // A list of URLs is split at a comma in a password too.
+                // A parser of URLs splits a password at its unescaped delimiters.
                 let forms = Set(
                     [password, bare, password.percentDecoded ?? password]
-                        + bare.split(separator: ",").map(String.init))
+                        + bare.split(whereSeparator: ",?#/".contains).map(String.init))
                 values += forms.map { ($0, Self.placeholder) }
             }
         }
