@@ -48,6 +48,26 @@ package struct URLPassword {
         return all
     }
 
+    /// Returns whether a config key's name marks its value as a URL, or as a list of them.
+    package static func isURLKey(_ name: String) -> Bool {
+        name.hasSuffix("url") || name.hasSuffix("urls")
+    }
+
+    /// Returns the passwords in a URL key's addresses that omit their scheme. Only the key's name
+    /// distinguishes these from other text, such as a Kerberos principal.
+    package static func inBareURLs(_ value: String, of name: String) -> [String] {
+        guard isURLKey(name), !value.utf8.contains("jdbc:".utf8) else { return [] }
+        func hasScheme(_ text: Substring) -> Bool { text.utf8.contains("://".utf8) }
+        let addresses =
+            hasScheme(value[...])
+            ? value.split(separator: ",").filter { !hasScheme($0) } : [value[...]]
+        return addresses.filter { $0.contains("@") && all(in: String($0)).isEmpty }
+            .flatMap { address in
+                let url = "http://" + address.drop { $0.isWhitespace }
+                return all(in: url).map { $0.text(in: url) }
+            }
+    }
+
     /// Returns a value with each password replaced.
     package static func replacing(in value: String, with replacement: (URLPassword) -> [UInt8])
         -> String

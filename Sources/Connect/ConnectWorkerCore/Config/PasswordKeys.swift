@@ -71,27 +71,11 @@ public struct PasswordKeys: Sendable {
         declared.contains(name) || Self.endings.contains(where: name.lowercased().hasSuffix)
     }
 
-    /// Returns the passwords in a URL key's addresses that omit their scheme. Only the key's name
-    /// distinguishes these from other text, such as a Kerberos principal.
-    static func passwords(inBareURLs value: String, of name: String) -> [String] {
-        guard name.hasSuffix("url") || name.hasSuffix("urls"), !value.contains("jdbc:") else {
-            return []
-        }
-        let addresses =
-            value.contains("://")
-            ? value.split(separator: ",").filter { !$0.contains("://") } : [value[...]]
-        return addresses.filter { $0.contains("@") && URLPassword.all(in: String($0)).isEmpty }
-            .flatMap { address in
-                let url = "http://" + address.javaTrimmed
-                return URLPassword.all(in: url).map { $0.text(in: url) }
-            }
-    }
-
     /// Returns a value as it may be displayed. Config provider variables are not secrets.
     package func shown(_ value: String, of name: String) -> String {
         guard
             contains(name) || undetermined.contains(name)
-                || !Self.passwords(inBareURLs: value, of: name).isEmpty
+                || !URLPassword.inBareURLs(value, of: name).isEmpty
         else {
             return URLPassword.replacing(in: value) { _ in Array(Secrets.placeholder.utf8) }
         }
@@ -122,7 +106,8 @@ public struct PasswordKeys: Sendable {
     /// Returns the keys that have the placeholder where a password belongs, sorted.
     package func withPlaceholder(in config: [String: String]) -> [String] {
         config.filter { name, value in
-            contains(name) && value == Secrets.placeholder
+            (contains(name) || URLPassword.isURLKey(name)) && value == Secrets.placeholder
+                || URLPassword.inBareURLs(value, of: name).contains(Secrets.placeholder)
                 || URLPassword.all(in: value).contains { $0.text(in: value) == Secrets.placeholder }
         }.keys.sorted()
     }

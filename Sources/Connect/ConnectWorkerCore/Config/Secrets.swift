@@ -27,7 +27,7 @@ public struct Secrets: Sendable {
             let isPassword = passwords.contains(name) || name.hasSuffix("credentials")
             let inURLs =
                 URLPassword.all(in: given).map { $0.text(in: given) }
-                + PasswordKeys.passwords(inBareURLs: given, of: name)
+                + URLPassword.inBareURLs(given, of: name)
             let shown = (passwords.contains(name) ? passwords : PasswordKeys())
                 .shown(given, of: name)
             if value != given {
