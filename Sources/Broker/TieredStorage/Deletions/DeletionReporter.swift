@@ -105,8 +105,11 @@ final class DeletionReporter {
             !current.logs.isEmpty || !current.coordinators.isEmpty,
             stored?.report != current || stored?.generation != generation
         else { return then(.success(())) }
+        // The offset is not part of `report`, so that its progress causes no further writes.
+        var stamped = current
+        stamped.metadataOffset = context.host.imageOffset
         var written: [String] = []
-        inParallel(current.parts(), limit: 1) { [self] part, done in
+        inParallel(stamped.parts(), limit: 1) { [self] part, done in
             sequence += 1
             let key = DeletionReport.key(
                 of: topicID, generation: generation, brokerEpoch: context.host.brokerEpoch,

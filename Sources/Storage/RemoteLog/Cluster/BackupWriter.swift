@@ -3,9 +3,9 @@ import KafkaWire
 /// Brings a store up to date with the committed metadata: writes the backup, and removes the
 /// objects of deleted topics.
 ///
-/// A topic counts as deleted only on evidence: a backup or a claim of this generation has it at a
-/// metadata offset, and the metadata at that offset or a later one lacks it. The deletion is
-/// recorded before a backup without the topic replaces that evidence.
+/// A topic counts as deleted only on evidence: a backup, a claim or a deletion report of this
+/// generation has it at a metadata offset, and the metadata at that offset or a later one lacks it.
+/// The deletion is recorded before a backup without the topic replaces that evidence.
 package final class BackupWriter {
     /// The objects of a deleted topic that one round removed.
     package struct Removal: Equatable, Sendable {
@@ -121,13 +121,14 @@ package final class BackupWriter {
                 }
             }
             guard !earlier.contains(id) else { return record(.success(true)) }
-            isClaimed(id, atOrBefore: Offset(current.metadataOffset), then: record)
+            hasExisted(id, atOrBefore: Offset(current.metadataOffset), then: record)
         } then: { result in
             then(result.map { absent.filter(deleted.contains) })
         }
     }
 
-    private func isClaimed(
+    /// Passes to `then` whether a claim or a deletion report proves that the topic existed.
+    private func hasExisted(
         _ id: KafkaUUID, atOrBefore offset: Offset, then: @escaping StoreClient.Then<Bool>
     ) {
         client.list(BucketLayout.catalogsPrefix(topicID: id)) { [self] result in
@@ -138,7 +139,9 @@ package final class BackupWriter {
                     }
                     return writer.generation == owner.generation
                 }
-                guard let first else { return then(.success(false)) }
+                guard let first else {
+                    return isReported(id, atOrBefore: offset, in: listing, then: then)
+                }
                 client.loadClaim(first.key) { result in
                     // A damaged claim proves nothing, and must not prevent backups.
                     if case .failure(let error) = result, error.kind == .corrupt {
@@ -147,6 +150,24 @@ package final class BackupWriter {
                     then(result.map { claim in claim.map { $0.metadataOffset <= offset } ?? false })
                 }
             }
+        }
+    }
+
+    /// A topic that was deleted before any of its leaders wrote a claim has only reports.
+    private func isReported(
+        _ id: KafkaUUID, atOrBefore offset: Offset, in listing: [ListedObject],
+        then: @escaping StoreClient.Then<Bool>
+    ) {
+        let prefix = DeletionReport.prefix(of: id, generation: owner.generation)
+        guard let key = listing.map(\.key).filter({ $0.hasPrefix(prefix) }).max() else {
+            return then(.success(false))
+        }
+        client.loadDeletionReport(key) { result in
+            // Its broker has replaced it since the listing. The next round finds the new one.
+            if case .failure(let error) = result, error.kind == .notFound {
+                return then(.success(false))
+            }
+            then(result.map { report in report.metadataOffset.map { $0 <= offset } ?? false })
         }
     }
 

@@ -57,6 +57,9 @@ package struct DeletionReport: Equatable, Sendable {
     package var coordinatorCount = 0
     /// When a broker last started its part of the deletion, in ms since 1970; `nil` if unknown.
     package var deletedMs: Int64?
+    /// A committed offset of the metadata log, in the writer's generation, at which the topic
+    /// existed; `nil` in the reports of earlier releases.
+    package var metadataOffset: Offset?
 
     package init() {}
 
@@ -66,6 +69,7 @@ package struct DeletionReport: Equatable, Sendable {
         coordinators.merge(later.coordinators) { $0.leaderEpoch > $1.leaderEpoch ? $0 : $1 }
         coordinatorCount = max(coordinatorCount, later.coordinatorCount)
         deletedMs = [deletedMs, later.deletedMs].compactMap { $0 }.max()
+        metadataOffset = later.metadataOffset ?? metadataOffset
     }
 
     /// Returns reports that merge into this one, and whose positions have at most `maxBytes` each
@@ -74,6 +78,7 @@ package struct DeletionReport: Equatable, Sendable {
         var empty = DeletionReport()
         empty.coordinatorCount = coordinatorCount
         empty.deletedMs = deletedMs
+        empty.metadataOffset = metadataOffset
         var parts = [empty]
         var bytes = 0
         for (name, coordinator) in coordinators.sorted(by: { $0.key < $1.key }) {
@@ -137,6 +142,9 @@ package struct DeletionReport: Equatable, Sendable {
             ("coordinatorCount", .integer(coordinatorCount)),
         ]
         if let deletedMs { members.append(("deletedMs", .integer(deletedMs))) }
+        if let metadataOffset {
+            members.append(("metadataOffset", .integer(metadataOffset.rawValue)))
+        }
         let bytes = StoredJSON.encode(members)
         guard bytes.count <= limit else {
             throw StoreError(
@@ -154,6 +162,7 @@ package struct DeletionReport: Equatable, Sendable {
         let root = try StoredJSON(decoding: bytes, key: key)
         coordinatorCount = try root.integer("coordinatorCount")
         deletedMs = root.value["deletedMs"]?.int64
+        metadataOffset = root.value["metadataOffset"]?.int64.map { Offset($0) }
         for log in try root.objects("logs") {
             let start = Offset(try log.integer("start") as Int64)
             let end = Offset(try log.integer("end") as Int64)
@@ -227,7 +236,8 @@ extension StoreClient {
         loadDeletionReport(of: topic.id, since: written.max() ?? 0, then: then)
     }
 
-    private func loadDeletionReport(_ key: String, then: @escaping Then<DeletionReport>) {
+    /// Reads one report. A damaged one is returned as empty.
+    func loadDeletionReport(_ key: String, then: @escaping Then<DeletionReport>) {
         get(key) { result in
             let parse: @Sendable () -> Result<DeletionReport, StoreError> = {
                 let parsed = result.tryMap { bytes throws(StoreError) in

@@ -103,6 +103,28 @@ import Testing
         #expect(store.objects[Self.segment] != nil && objects.deletions.isEmpty)
     }
 
+    /// A topic that is created and deleted while the store fails has no claim and is in no backup.
+    @Test func removesDeletedTopicThatHasOnlyAReport() throws {
+        func report(at offset: Int64?, generation: Int32 = 0) throws -> String {
+            var report = DeletionReport()
+            report.metadataOffset = offset.map { Offset($0) }
+            let key = DeletionReport.key(
+                of: Self.id, generation: generation, brokerEpoch: 3, sequence: 1)
+            store.objects[key] = try report.parts()[0].encoded()
+            return key
+        }
+        _ = try report(at: 1, generation: 1)
+        #expect(try update(backup(at: 10)).isEmpty)
+        store.objects[try report(at: 1)] = [1]
+        #expect(try update(backup(at: 10)).isEmpty)
+        _ = try report(at: nil)
+        #expect(try update(backup(at: 10)).isEmpty)
+        _ = try report(at: 11)
+        #expect(try update(backup(at: 10)).isEmpty)
+        #expect(objects.deletions.isEmpty)
+        #expect(try update(backup(at: 11)) == [.init(topicID: Self.id, objects: 2)])
+    }
+
     @Test func deposedControllerChangesNothing() throws {
         store.objects[Self.segment] = [1]
         try update(backup(at: 20, hasTopic: true), by: successor)
