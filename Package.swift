@@ -75,7 +75,8 @@ let swiftTargets: [Target] = [
             "MartletHTTPClient", "MartletObjectStore", "NIOCore", "NIOSSL",
         ]),
     core("Network/KafkaSASL", ["KafkaText"]),
-    core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
+    core(
+        "Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText", "KafkaWire"]),
     shell(
         "Network/KafkaTLS",
         [
@@ -155,12 +156,12 @@ let swiftTargets: [Target] = [
             "LogStorage", "MetadataQuorum", "NodeStatus", "PartitionCells", "RemoteLog",
             "ReplicaComparison", "ShareLeaders", "SharePartitions", "TieredStorage",
         ]),
-    core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
+    core("Broker/BrokerMetrics", ["Histogram", "KafkaCoordinators", "KafkaProtocol", "KafkaWire"]),
     core(
         "Broker/PartitionCells",
         [
             "BrokerMetrics", "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaWire", "LogStorage", "RemoteLog",
+            "KafkaReplication", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog",
         ]),
     core(
         "Broker/ShareLeaders",
@@ -182,7 +183,7 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
             "ClusterController", "ClusterPeers", "Crypto", "CryptoExtras", "DequeModule",
-            "KafkaConfig", "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol",
+            "KafkaConfig", "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol", "KafkaRecords",
             "KafkaReplication", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
             "ListeningSockets", "LogStorage", "Logging", "MartletHTTPClient", "MetadataQuorum",
             "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS",
@@ -199,8 +200,8 @@ let swiftTargets: [Target] = [
     core(
         "Client/ClientCore",
         [
-            "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSASL",
-            "KafkaText", "KafkaWire",
+            "HeapModule", "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords",
+            "KafkaSASL", "KafkaText", "KafkaWire",
         ]),
     shell(
         "Client/ClusterDiagnosis",
@@ -581,7 +582,7 @@ let testTargets: [Target] = [
     tests("Cluster/SharePartitions"),
     tests("Broker/BrokerCore", ["ClientCore"], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics"),
-    tests("Broker/MartletServer", ["KafkaRecords", "TestSupport"], data: ["Golden"]),
+    tests("Broker/MartletServer", ["NIOEmbedded", "TestSupport"], data: ["Golden"]),
     tests("Broker/MartletTesting", ["MartletClient"]),
     tests("Client/ClientCore", ["KafkaSecurity"]),
     tests("Client/ClusterDiagnosis", ["ToolTestSupport"]),

@@ -45,4 +45,7 @@ public enum WireLimits {
     public static let taggedFields = 128
     /// Maximum number of elements in one array, regardless of the frame size.
     public static let arrayElements = 1_000_000
+    /// The same limit for a response to a client. A broker can hold more items than one request
+    /// may name, such as the producers of a partition.
+    public static let responseArrayElements = 5_000_000
 }

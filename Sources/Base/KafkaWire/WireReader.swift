@@ -6,6 +6,8 @@ public struct WireReader: ~Escapable {
     /// Bytes consumed so far.
     @inlinable public var offset: Int { position }
     @usableFromInline var position: Int = 0
+    /// The maximum number of elements in one array.
+    public var maxArrayElements = WireLimits.arrayElements
 
     @_lifetime(copy bytes)
     @inlinable public init(_ bytes: RawSpan) { self.bytes = bytes }
@@ -165,7 +167,7 @@ public struct WireReader: ~Escapable {
     ) throws(WireError) -> Int? {
         let count = compact ? Int(try readUnsignedVarint()) - 1 : Int(try readInt32())
         if count == -1 { return nil }
-        guard count >= 0, count <= WireLimits.arrayElements,
+        guard count >= 0, count <= maxArrayElements,
             count <= remaining / Swift.max(1, minimumElementSize)
         else { throw .badLength(count) }
         return count

@@ -136,10 +136,9 @@ extension WireWriter {
         try writeBoundedCount(elements.count, compact: compact)
         for element in elements { write(element) }
     }
-    /// Writes an array count, or throws if it exceeds the reader's limit,
-    /// `WireLimits.arrayElements`.
+    /// Writes an array count, or throws if it exceeds `maxArrayElements`.
     @inlinable mutating func writeBoundedCount(_ count: Int, compact: Bool) throws(WireError) {
-        guard count <= WireLimits.arrayElements else { throw .badLength(count) }
+        guard count <= maxArrayElements else { throw .badLength(count) }
         writeArrayCount(count, compact: compact)
     }
     /// Writes the presence byte of a nullable struct: 1, or -1 for null.

@@ -43,6 +43,8 @@ public struct Splice: Equatable, Sendable {
     @usableFromInline var used: Int = 0
     /// The insertion points of external records, in order of position.
     public private(set) var splices: [Splice] = []
+    /// The maximum number of elements in one array, which must not exceed that of its reader.
+    public var maxArrayElements = WireLimits.arrayElements
 
     /// Creates a writer with an initial capacity of at least 16 bytes. The capacity doubles as
     /// needed.
