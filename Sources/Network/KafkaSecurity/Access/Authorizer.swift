@@ -1,10 +1,11 @@
 import KafkaText
+import KafkaWire
 
 /// Authorizes operations according to Kafka's rules (KIP-11, KIP-290): a deny ACL overrides all
 /// allow ACLs, and an operation that no ACL allows is denied. `Settings` can exempt super users
 /// and resources without ACLs.
 ///
-/// Immutable: a new authorizer is created when the ACLs change.
+/// Immutable: a new authorizer is created when the ACLs change, and shares their index.
 public final class Authorizer: Sendable {
     /// The authorizer settings from the node's configuration.
     public struct Settings: Equatable, Sendable {
@@ -18,101 +19,22 @@ public final class Authorizer: Sendable {
     }
 
     public let settings: Settings
+    private let index: ACLIndex
+
     /// The number of ACLs.
-    public let count: Int
-    private let sections: [ACLResource: Section]
+    public var count: Int { index.count }
 
-    /// The ACLs of one resource type.
-    private struct Section {
-        var literal: UTF8Dictionary<[Rule]> = [:]
-        var prefixed: UTF8Dictionary<[Rule]> = [:]
-        /// The lengths of the prefixes, in UTF-8 bytes.
-        var lengths: Set<Int> = []
-
-        /// Returns the ACLs that apply to a resource: the literal ones, then the prefixed ones in
-        /// no particular order.
-        func rules(about name: String) -> [[Rule]] {
-            var found = [literal[name], literal[ACL.wildcard]].compactMap(\.self)
-            if name == ACL.wildcard, found.count == 2 { found.removeLast() }
-            for length in lengths where length <= name.utf8.count {
-                // Skip a prefix length that ends inside a UTF-8 character: it cannot match an ACL.
-                let prefix = String(validating: name.utf8.prefix(length), as: UTF8.self)
-                if let prefix, let rules = prefixed[prefix] {
-                    found.append(rules)
-                }
-            }
-            return found
-        }
-    }
-
-    /// An ACL with its principal and host parsed.
-    private struct Rule {
-        enum Host {
-            case any
-            case address(NetworkAddress)
-            case range(NetworkRange)
-            /// The ACL's host is not a valid address, so it matches no client.
-            case none
-        }
-        let principal: Principal?
-        let host: Host
-        let operation: ACLOperation
-        let permission: ACLPermission
-
-        init(_ acl: ACL) {
-            principal = Principal(acl.principal)
-            host =
-                if acl.host == ACL.wildcard {
-                    .any
-                } else if let address = NetworkAddress(acl.host) {
-                    .address(address)
-                } else if let range = NetworkRange(acl.host) {
-                    .range(range)
-                } else {
-                    .none
-                }
-            operation = acl.operation
-            permission = acl.permission
-        }
-
-        func covers(_ requester: Requester) -> Bool {
-            guard principal == requester.principal || principal == .wildcardUser else {
-                return false
-            }
-            switch host {
-            case .any: return true
-            case .address(let address): return address == requester.address
-            case .range(let range): return requester.address.map(range.contains) ?? false
-            case .none: return false
-            }
-        }
-
-        func covers(_ asked: ACLOperation) -> Bool {
-            operation == .all || operation == asked
-                || permission == .allow && operation.implies(asked)
-        }
+    /// Creates an authorizer for indexed ACLs, in constant time.
+    package init(_ settings: Settings, index: ACLIndex) {
+        self.settings = settings
+        self.index = index
     }
 
     /// - Parameter rules: in any order.
-    public init(_ settings: Settings, _ rules: some Sequence<ACL>) {
-        self.settings = settings
-        var sections: [ACLResource: Section] = [:]
-        var count = 0
-        for acl in rules {
-            count += 1
-            let rule = Rule(acl)
-            switch acl.pattern {
-            case .literal:
-                sections[acl.resource, default: Section()].literal[acl.name, default: []]
-                    .append(rule)
-            case .prefixed:
-                sections[acl.resource, default: Section()].prefixed[acl.name, default: []]
-                    .append(rule)
-                sections[acl.resource]?.lengths.insert(acl.name.utf8.count)
-            }
-        }
-        self.count = count
-        self.sections = sections
+    public convenience init(_ settings: Settings, _ rules: some Sequence<ACL>) {
+        var index = ACLIndex()
+        for acl in rules { index.insert(acl, id: KafkaUUID(high: 0, low: UInt64(index.count))) }
+        self.init(settings, index: index)
     }
 
     /// Returns whether `requester` may perform an operation on a resource.
@@ -120,14 +42,8 @@ public final class Authorizer: Sendable {
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String, by requester: Requester
     ) -> Bool {
         if settings.superUsers.contains(requester.principal) { return true }
-        let rules = sections[resource]?.rules(about: name) ?? []
-        guard !rules.isEmpty else { return settings.allowsWithoutRules }
-        var isAllowed = false
-        for rule in rules.joined() where rule.covers(requester) && rule.covers(operation) {
-            if rule.permission == .deny { return false }
-            isAllowed = true
-        }
-        return isAllowed
+        var check = AccessLookup(index: index, requester: requester)
+        return check.allows(operation, resource, name) ?? settings.allowsWithoutRules
     }
 
     /// Returns whether `requester` may perform an operation on at least one resource of a type,
@@ -136,26 +52,105 @@ public final class Authorizer: Sendable {
         _ operation: ACLOperation, _ resource: ACLResource, by requester: Requester
     ) -> Bool {
         if settings.superUsers.contains(requester.principal) { return true }
-        guard let section = sections[resource] else { return settings.allowsWithoutRules }
-        func names(_ rules: UTF8Dictionary<[Rule]>, _ permission: ACLPermission) -> UTF8Set {
-            UTF8Set(
-                rules.filter {
-                    $0.value.contains {
-                        $0.permission == permission && $0.covers(requester)
-                            && ($0.operation == operation || $0.operation == .all)
-                    }
-                }.keys)
+        var check = AccessLookup(index: index, requester: requester)
+        return check.allowsAny(operation, resource, allowsWithoutRules: settings.allowsWithoutRules)
+    }
+}
+
+/// One authorization decision. It examines only ACLs of the requester and of `User:*`.
+struct AccessLookup {
+    let index: ACLIndex
+    let requester: Requester
+    /// The number of ACLs that the decision has examined.
+    private(set) var examined = 0
+
+    init(index: ACLIndex, requester: Requester) {
+        self.index = index
+        self.requester = requester
+    }
+
+    /// Returns the verdict of a resource's ACLs, or `nil` if it has none.
+    mutating func allows(_ operation: ACLOperation, _ resource: ACLResource, _ name: String)
+        -> Bool?
+    {
+        var isAllowed: Bool?
+        for pattern in index.patterns(covering: name, resource) where hasACLs(pattern) {
+            isAllowed = isAllowed ?? false
+            let isDenied = hasACL(of: pattern) { acl in
+                let isNamed = acl.operation == .all || acl.operation == operation
+                if acl.permission == .deny { return isNamed }
+                if isNamed || acl.operation.implies(operation) { isAllowed = true }
+                return false
+            }
+            if isDenied { return false }
         }
-        let denied = names(section.literal, .deny)
-        guard !denied.contains(ACL.wildcard) else { return false }
-        let allowed = names(section.literal, .allow)
-        if allowed.contains(ACL.wildcard) { return true }
+        return isAllowed
+    }
+
+    /// Returns whether the ACLs allow an operation on at least one resource of a type.
+    mutating func allowsAny(
+        _ operation: ACLOperation, _ resource: ACLResource, allowsWithoutRules: Bool
+    ) -> Bool {
+        let wildcard = ACLIndex.Pattern(resource, .literal, ACL.wildcard)
+        if hasACL(of: wildcard, .deny, operation) { return false }
+        if hasACL(of: wildcard, .allow, operation) { return true }
         // Without a wildcard ACL, some resource name has no ACL at all, and
         // `allow.everyone.if.no.acl.found` allows access to it.
-        if settings.allowsWithoutRules, section.literal[ACL.wildcard] == nil { return true }
-        let deniedPrefixes = names(section.prefixed, .deny)
-        return allowed.subtracting(denied).union(names(section.prefixed, .allow)).contains { name in
-            !deniedPrefixes.contains { name.utf8.starts(with: $0.utf8) }
+        if allowsWithoutRules, !hasACLs(wildcard) { return true }
+        let index = index
+        for principal in requester.aclPrincipals {
+            for granted in [operation, .all] {
+                let range = ACLIndex.range(of: principal, resource, .allow, granted)
+                let found = index.first(in: range) {
+                    applies($0, as: principal) && !isOverridden($0.acl, operation)
+                }
+                if found != nil { return true }
+            }
         }
+        return false
+    }
+
+    /// Returns whether deny ACLs cover all resources on which `acl` allows `operation`.
+    private mutating func isOverridden(_ acl: ACL, _ operation: ACLOperation) -> Bool {
+        var patterns = index.prefixes(of: acl.name, acl.resource)
+        if acl.pattern == .literal { patterns.append(.init(acl.resource, .literal, acl.name)) }
+        return patterns.contains { hasACL(of: $0, .deny, operation) }
+    }
+
+    /// Returns whether a pattern has ACLs of any principal.
+    private mutating func hasACLs(_ pattern: ACLIndex.Pattern) -> Bool {
+        let index = index
+        let found = index.first(in: pattern.range()) {
+            examined += 1
+            return pattern.isPattern(of: $0.acl)
+        }
+        return found != nil
+    }
+
+    private mutating func hasACL(
+        of pattern: ACLIndex.Pattern, _ permission: ACLPermission, _ operation: ACLOperation
+    ) -> Bool {
+        hasACL(of: pattern) {
+            $0.permission == permission && ($0.operation == operation || $0.operation == .all)
+        }
+    }
+
+    /// Returns whether one of a pattern's ACLs applies to the requester and satisfies `predicate`.
+    private mutating func hasACL(of pattern: ACLIndex.Pattern, where predicate: (ACL) -> Bool)
+        -> Bool
+    {
+        let index = index
+        for principal in requester.aclPrincipals {
+            let found = index.first(in: pattern.range(principal: principal)) {
+                applies($0, as: principal) && pattern.isPattern(of: $0.acl) && predicate($0.acl)
+            }
+            if found != nil { return true }
+        }
+        return false
+    }
+
+    private mutating func applies(_ entry: ACLIndex.Entry, as principal: String) -> Bool {
+        examined += 1
+        return entry.acl.principal.hasSameBytes(as: principal) && entry.covers(requester.address)
     }
 }

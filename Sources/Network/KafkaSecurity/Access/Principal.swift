@@ -11,7 +11,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// The principal of unauthenticated clients.
     public static let anonymous = Principal(user: "ANONYMOUS")
     /// The wildcard principal of ACLs.
-    static let wildcardUser = Principal(user: "*")
+    static let wildcardUser = "User:*"
 
     /// Creates a principal of type `User`.
     public init(user name: String) { self.init(type: Self.userType, name: name) }
@@ -41,6 +41,8 @@ public final class Requester: Sendable {
     /// Whether the client authenticated with a delegation token.
     public let usesToken: Bool
     let address: NetworkAddress?
+    /// The principals of the ACLs that may apply to the requester.
+    let aclPrincipals: [String]
 
     /// - Parameter host: an IP address.
     public init(_ principal: Principal, host: String, usesToken: Bool = false) {
@@ -48,5 +50,8 @@ public final class Requester: Sendable {
         self.host = host
         self.usesToken = usesToken
         address = NetworkAddress(host)
+        // An ACL's principal type ends at the first colon, so no ACL names a type that has one.
+        let isNamed = !principal.type.utf8.contains(UInt8(ascii: ":"))
+        aclPrincipals = (isNamed ? [principal.description] : []) + [Principal.wildcardUser]
     }
 }
