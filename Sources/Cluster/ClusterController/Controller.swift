@@ -67,6 +67,12 @@ public struct Controller: Sendable {
         self.image = image
         self.settings = settings
     }
+
+    /// Builds the image's indexes that only the active controller needs.
+    package mutating func indexForDecisions() {
+        image.indexReplicas()
+        if let tokens = settings.delegationTokens { image.security.indexTokens(tokens) }
+    }
 }
 
 extension MetadataVersion {

@@ -1,8 +1,8 @@
 import KafkaProtocol
-import KafkaWire
 import Testing
 
 @testable import ClusterController
+@testable import KafkaWire
 
 /// The data structures that keep the image small and its copies cheap to change.
 @Suite struct ImageStorageTests {

@@ -141,8 +141,7 @@ extension PartitionImage {
 extension TopicsImage {
     /// The partitions with several replicas and no leader, in order of topic name and number.
     package var awaitingComparison: [(topic: TopicImage, partition: PartitionImage)] {
-        guard leaders.leaderless > 0 else { return [] }
-        return sorted.filter { $0.leaders.leaderless > 0 }.flatMap { topic in
+        sorted(with: \.leaderless).flatMap { topic in
             topic.partitions.filter(\.awaitsComparison).map { (topic: topic, partition: $0) }
         }
     }

@@ -158,7 +158,7 @@ extension Controller {
     {
         let keys = Set(old.names).union(new.keys).filter(DynamicSecurityConfigs.isProviderKey)
         guard keys.contains(where: { old[$0] != new[$0] }) else { return }
-        for resource in image.configs.resources.sorted() where resource.type == .broker {
+        for resource in image.configs.resources(of: .broker) {
             let own = DynamicSecurityConfigs(own: image.configs[resource], defaults: [:], file: [:])
             guard resource != .allBrokers, own.hasVariables else { continue }
             throw .init(

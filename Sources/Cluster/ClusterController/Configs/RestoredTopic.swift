@@ -101,10 +101,13 @@ extension Controller {
     /// Returns a principal that may be able to read `name` but not `source`.
     private func additionalReader(of name: String, comparedTo source: String) -> String? {
         guard let authorization = settings.authorization else { return nil }
-        let all = image.security.acls.values.compactMap(\.acl).filter { $0.resource == .topic }
         let everyone = "User:" + ACL.wildcard
         func rules(_ topic: String, _ permission: ACLPermission) -> [ACL] {
-            var found = all.filter { $0.covers(topic) }
+            var filter = ACLFilter()
+            filter.resource = .topic
+            filter.pattern = .covering
+            filter.name = topic
+            var found = image.security.aclIndex.matches(of: filter)
             if found.isEmpty, authorization.allowsWithoutRules {
                 found = [ACL(.allow, everyone, .read, .topic, topic)]
             }

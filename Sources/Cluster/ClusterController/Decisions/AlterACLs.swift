@@ -12,12 +12,13 @@ extension Controller {
         _ request: CreateAclsRequest, using generator: inout some RandomNumberGenerator
     ) -> Decision<CreateAclsResponse> {
         var decision = Decision(CreateAclsResponse())
-        var known = Set(image.security.acls.values.compactMap(\.acl))
+        let existing = image.security.aclIndex
+        var created: Set<ACL> = []
         for creation in request.creations {
             var result = CreateAclsResponse.AclCreationResult(errorMessage: nil)
             do throws(DecisionFailure) {
                 let acl = try checked(creation)
-                if known.insert(acl).inserted {
+                if !existing.contains(acl), created.insert(acl).inserted {
                     let id = KafkaUUID.random(using: &generator)
                     decision.records.append(.accessControlEntryRecord(.init(id: id, acl)))
                 }
@@ -87,65 +88,28 @@ extension Controller {
                 "ACL host '\(host)' is not a valid CIDR range, such as 10.1.0.0/16.")
         }
     }
-
-    /// Handles DeleteAcls, removing every ACL that matches one of the filters.
-    ///
-    /// Errors: INVALID_REQUEST per filter, or for the whole request if it would remove more than
-    /// 10,000 ACLs.
-    public func deleteACLs(_ request: DeleteAclsRequest) -> Decision<DeleteAclsResponse> {
-        var decision = Decision(DeleteAclsResponse())
-        let rules = image.security.acls.sortedKeys.compactMap { id in
-            image.security.acls[id]?.acl.map { (id: id, acl: $0) }
-        }
-        var removed: Set<KafkaUUID> = []
-        for requested in request.filters {
-            var result = DeleteAclsResponse.DeleteAclsFilterResult(errorMessage: nil)
-            do throws(DecisionFailure) {
-                let filter = try ACLFilter(
-                    resource: requested.resourceTypeFilter, name: requested.resourceNameFilter,
-                    pattern: requested.patternTypeFilter, principal: requested.principalFilter,
-                    host: requested.hostFilter, operation: requested.operation,
-                    permission: requested.permissionType)
-                for (id, acl) in rules where filter.matches(acl) {
-                    result.matchingAcls.append(.init(acl))
-                    guard removed.insert(id).inserted else { continue }
-                    decision.records.append(.removeAccessControlEntryRecord(.init(id: id)))
-                }
-            } catch {
-                result.errorCode = error.error.rawValue
-                result.errorMessage = error.message
-            }
-            decision.response.filterResults.append(result)
-        }
-        guard decision.records.count <= Self.maxRecordsPerRequest else {
-            let message =
-                "One request can delete at most \(Self.maxRecordsPerRequest) ACLs. Use a "
-                + "narrower filter."
-            return Decision(
-                DeleteAclsResponse(
-                    filterResults: request.filters.map { _ in
-                        .init(errorCode: KafkaError.invalidRequest.rawValue, errorMessage: message)
-                    }))
-        }
-        return decision
-    }
 }
 
 extension MetadataImage {
+    /// Returns whether `describeACLs` would examine more than `limit` ACLs.
+    package func examinesMoreACLs(than limit: Int, for request: DescribeAclsRequest) -> Bool {
+        // `describeACLs` reports an invalid filter without examining any.
+        guard let filter = try? ACLFilter(request) else { return false }
+        var search = ACLSearch(filter, in: security.aclIndex)
+        var budget = limit
+        return !search.advance(budget: &budget)
+    }
+
     /// Returns the ACLs that match the request's filter, grouped by resource.
     public func describeACLs(_ request: DescribeAclsRequest) -> DescribeAclsResponse {
         let filter: ACLFilter
         do throws(DecisionFailure) {
-            filter = try ACLFilter(
-                resource: request.resourceTypeFilter, name: request.resourceNameFilter,
-                pattern: request.patternTypeFilter, principal: request.principalFilter,
-                host: request.hostFilter, operation: request.operation,
-                permission: request.permissionType)
+            filter = try ACLFilter(request)
         } catch {
             return DescribeAclsResponse(
                 errorCode: error.error.rawValue, errorMessage: error.message)
         }
-        let found = security.acls.values.compactMap(\.acl).filter(filter.matches)
+        let found = security.aclIndex.matches(of: filter)
             .sorted {
                 (
                     UTF8Key($0.principal), UTF8Key($0.host), $0.operation.rawValue,
@@ -184,8 +148,27 @@ private struct ACLResourcePattern: Hashable, Comparable {
 // MARK: Wire and log formats
 
 extension ACLFilter {
+    fileprivate init(_ request: DescribeAclsRequest) throws(DecisionFailure) {
+        try self.init(
+            resource: request.resourceTypeFilter, name: request.resourceNameFilter,
+            pattern: request.patternTypeFilter, principal: request.principalFilter,
+            host: request.hostFilter, operation: request.operation,
+            permission: request.permissionType)
+    }
+
+    /// Creates a filter of DeleteAcls.
+    ///
+    /// - Throws: INVALID_REQUEST for an unknown code.
+    init(_ requested: DeleteAclsRequest.DeleteAclsFilter) throws(DecisionFailure) {
+        try self.init(
+            resource: requested.resourceTypeFilter, name: requested.resourceNameFilter,
+            pattern: requested.patternTypeFilter, principal: requested.principalFilter,
+            host: requested.hostFilter, operation: requested.operation,
+            permission: requested.permissionType)
+    }
+
     /// Creates a filter from protocol codes, where 1 means ANY.
-    fileprivate init(
+    private init(
         resource: Int8, name: String?, pattern: Int8, principal: String?, host: String?,
         operation: Int8, permission: Int8
     ) throws(DecisionFailure) {
@@ -239,7 +222,8 @@ extension DescribeAclsResponse.AclDescription {
 }
 
 extension DeleteAclsResponse.DeleteAclsMatchingAcl {
-    fileprivate init(_ acl: ACL) {
+    /// Creates the description of a deleted ACL.
+    init(_ acl: ACL) {
         self.init(
             errorMessage: nil, resourceType: acl.resource.rawValue, resourceName: acl.name,
             patternType: acl.pattern.rawValue, principal: acl.principal, host: acl.host,

@@ -31,6 +31,7 @@ extension Controller {
     ) -> Decision<AlterConfigsResponse> {
         var decision = Decision(AlterConfigsResponse())
         let resources = request.resources.map { Self.resource($0.resourceType, $0.resourceName) }
+        let counts = Dictionary(resources.map { ($0, 1) }, uniquingKeysWith: +)
         var minimums: Set<String> = []
         for (resource, requested) in zip(resources, request.resources) {
             var result = AlterConfigsResponse.AlterConfigsResourceResponse()
@@ -38,7 +39,7 @@ extension Controller {
             result.resourceType = requested.resourceType
             result.resourceName = requested.resourceName
             do throws(DecisionFailure) {
-                try Self.checkOnce(resource, in: resources)
+                try Self.checkOnce(resource, counts)
                 try resource.checkAlteration(allows)
                 let changes = requested.configs.map {
                     ConfigChange(key: $0.name, operation: .set, value: $0.value)
@@ -67,6 +68,7 @@ extension Controller {
     ) -> Decision<IncrementalAlterConfigsResponse> {
         var decision = Decision(IncrementalAlterConfigsResponse())
         let resources = request.resources.map { Self.resource($0.resourceType, $0.resourceName) }
+        let counts = Dictionary(resources.map { ($0, 1) }, uniquingKeysWith: +)
         var minimums: Set<String> = []
         for (resource, requested) in zip(resources, request.resources) {
             var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
@@ -74,7 +76,7 @@ extension Controller {
             result.resourceType = requested.resourceType
             result.resourceName = requested.resourceName
             do throws(DecisionFailure) {
-                try Self.checkOnce(resource, in: resources)
+                try Self.checkOnce(resource, counts)
                 try resource.checkAlteration(allows)
                 let changes = try Self.changes(requested)
                 let found = try records(of: changes, to: resource, replacing: false, allows)
@@ -118,14 +120,15 @@ extension Controller {
         return changes
     }
 
-    private static func resource(_ type: Int8, _ name: String) -> ConfigResource {
+    /// Returns the resource that a request names.
+    static func resource(_ type: Int8, _ name: String) -> ConfigResource {
         ConfigResource(ConfigResourceType(rawValue: type), name)
     }
 
     private static func checkOnce(
-        _ resource: ConfigResource, in resources: [ConfigResource]
+        _ resource: ConfigResource, _ counts: [ConfigResource: Int]
     ) throws(DecisionFailure) {
-        if resources.count(where: { $0 == resource }) > 1 {
+        if counts[resource] != 1 {
             throw .init(.invalidRequest, "Each resource must appear at most once.")
         }
     }

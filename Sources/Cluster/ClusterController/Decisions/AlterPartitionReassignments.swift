@@ -62,7 +62,7 @@ extension Controller {
         response.errorMessage = nil
         let requested =
             request.topics?.map { ($0.name, $0.partitionIndexes as [Int32]?) }
-            ?? image.topics.names.map { ($0, nil) }
+            ?? image.topics.sorted(with: \.reassigning).map { ($0.name, nil) }
         for (name, indexes) in requested {
             guard let topic = image.topics[name] else { continue }
             let named = indexes.map { Set($0).sorted().compactMap { topic[$0] } }

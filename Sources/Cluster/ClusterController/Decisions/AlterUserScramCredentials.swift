@@ -13,7 +13,7 @@ extension Controller {
     ) -> Decision<AlterUserScramCredentialsResponse> {
         var decision = Decision(AlterUserScramCredentialsResponse())
         let names = request.deletions.map(\.name) + request.upsertions.map(\.name)
-        let duplicates = Self.duplicates(names)
+        let duplicates = UTF8Set(Self.duplicates(names))
         var answered: Set<[UInt8]> = []
         // As in Kafka, an error in a user's first change takes precedence over a duplicate.
         func decide(_ user: String, _ makeRecord: () throws(DecisionFailure) -> MetadataRecord) {
@@ -26,7 +26,7 @@ extension Controller {
                         .unsupportedVersion, "The current metadata.version does not support SCRAM")
                 }
                 let record = try makeRecord()
-                guard !duplicates.containsBytes(of: user) else {
+                guard !duplicates.contains(user) else {
                     throw .init(
                         .duplicateResource,
                         "A user credential cannot be altered twice in the same request")

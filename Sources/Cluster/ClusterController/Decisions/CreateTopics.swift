@@ -79,17 +79,16 @@ extension Controller {
         return result
     }
 
-    private func requestsTooManyPartitions(_ request: CreateTopicsRequest) -> DecisionFailure? {
-        var total = 0
-        for topic in request.topics {
-            if !topic.assignments.isEmpty {
-                total += topic.assignments.count
-            } else if topic.numPartitions == -1 {
-                total += Int(settings.defaultPartitions)
-            } else {
-                total += Int(max(topic.numPartitions, 0))
-            }
-        }
+    /// Returns the number of partitions that a topic would have.
+    func partitionCount(of topic: CreateTopicsRequest.CreatableTopic) -> Int {
+        guard topic.assignments.isEmpty else { return topic.assignments.count }
+        return Int(
+            topic.numPartitions == -1 ? settings.defaultPartitions : max(topic.numPartitions, 0))
+    }
+
+    /// Returns the error for all topics of a request that exceeds `maxPartitionsPerRequest`.
+    func requestsTooManyPartitions(_ request: CreateTopicsRequest) -> DecisionFailure? {
+        let total = request.topics.reduce(0) { $0 + partitionCount(of: $1) }
         if total <= Self.maxPartitionsPerRequest { return nil }
         return DecisionFailure(
             .policyViolation, "Excessively large number of partitions per request.")

@@ -46,6 +46,8 @@ public struct DecisionContext: Sendable {
     public var now: Int64
     /// The principal that sent the request.
     public var principal: Principal
+    /// The client id of the request.
+    public var clientID: String?
     /// The request version, on which some responses depend.
     public var requestVersion: Int16
     /// The authorization check for the principal.
@@ -54,12 +56,14 @@ public struct DecisionContext: Sendable {
     public var mutations: (any MutationQuota)?
 
     public init(
-        now: Int64, principal: Principal = .anonymous, requestVersion: Int16,
+        now: Int64, principal: Principal = .anonymous, clientID: String? = nil,
+        requestVersion: Int16,
         allows: @escaping AccessCheck = { _, _, _, _ in true },
         mutations: (any MutationQuota)? = nil
     ) {
         self.now = now
         self.principal = principal
+        self.clientID = clientID
         self.requestVersion = requestVersion
         self.allows = allows
         self.mutations = mutations

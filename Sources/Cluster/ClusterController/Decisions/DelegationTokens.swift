@@ -147,12 +147,11 @@ extension Controller {
 
     /// Removes up to 1,000 expired tokens.
     public func removeExpiredTokens(now: Int64) -> Decision<Void> {
-        let tokens = image.security.delegationTokens
-        let expired = tokens.sortedKeys.filter { tokens[$0]?.isOver(now) ?? false }
+        let expired = image.security.delegationTokens.values.filter { $0.isOver(now) }
         return Decision(
             (),
             records: expired.prefix(1000).map {
-                .removeDelegationTokenRecord(.init(tokenID: $0.string))
+                .removeDelegationTokenRecord(.init(tokenID: $0.tokenID))
             })
     }
 
@@ -169,7 +168,7 @@ extension Controller {
     private func token(
         _ code: [UInt8], _ settings: DelegationTokenSettings, _ context: DecisionContext
     ) throws(DecisionFailure) -> DelegationTokenRecord {
-        let found = image.security.delegationTokens.values.first {
+        let found = image.security.tokens(mayHaveCode: code).first {
             areEqual(settings.code(ofToken: $0.tokenID), code)
         }
         guard let found else { throw .init(.delegationTokenNotFound) }
@@ -192,8 +191,7 @@ extension Controller {
         let owners = request.owners.map { owners in
             UTF8Set(owners.map { "\($0.principalType):\($0.principalName)" })
         }
-        let tokens = image.security.delegationTokens
-        let found = tokens.sortedKeys.compactMap { tokens[$0] }.filter { token in
+        let found = image.security.delegationTokens.values.filter { token in
             let principals = [token.owner, token.requester] + token.renewers
             return principals.contains { owners?.contains($0) ?? true } && mayView(token)
         }

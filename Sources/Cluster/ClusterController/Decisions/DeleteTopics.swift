@@ -25,7 +25,10 @@ extension Controller {
         }
         // A topic that is listed twice, by name or by id, is not deleted.
         var uses: [KafkaUUID: Int] = [:]
-        for topic in requested {
+        var repeats: UTF8Dictionary<Int> = [:]
+        let keys = requested.map { "\($0.topicID)" + ($0.name.map { "/" + $0 } ?? "") }
+        for (topic, key) in zip(requested, keys) {
+            repeats[key, default: 0] += 1
             if let id = resolvedID(of: topic) { uses[id, default: 0] += 1 }
         }
         let mayDeleteAll = context.allows(.delete, .cluster, ACLResource.clusterName, false)
@@ -33,14 +36,11 @@ extension Controller {
             mayDeleteAll || context.allows(operation, .topic, topic, isAsked)
         }
         var answered: UTF8Set = []
-        for topic in requested {
+        for (topic, key) in zip(requested, keys) {
             // Skip an entry that repeats an earlier name and id: duplicates share one result.
-            let key = "\(topic.name ?? "")/\(topic.topicID)"
             let isNew = answered.insert(key).inserted
             if !isNew, topic.name != nil || topic.topicID != .zero { continue }
-            let repeated = requested.count {
-                $0.name.hasSameBytes(as: topic.name) && $0.topicID == topic.topicID
-            }
+            let repeated = repeats[key] ?? 0
             do throws(DecisionFailure) {
                 let found = try topicToDelete(
                     topic, repeated: repeated, uses: uses, may)

@@ -12,31 +12,21 @@ extension Controller {
         _ request: ElectLeadersRequest, logs: ReportedLogs = ReportedLogs(), now: Int64 = 0
     ) -> Decision<ElectLeadersResponse> {
         var decision = Decision(ElectLeadersResponse(), isAtomic: false)
-        let election: PartitionChange.Election
-        switch request.electionType {
-        case 0: election = .preferred
-        case 1: election = .unclean
-        default:
+        guard let election = request.election else {
             decision.response.errorCode = KafkaError.invalidRequest.rawValue
             return decision
         }
         let rules = ElectionRules(self)
-        let targets =
-            request.topicPartitions?.map { ($0.topic, $0.partitions) }
-            ?? image.topics.sorted.map { ($0.name, $0.partitions.map(\.id)) }
-        for (topic, partitions) in targets {
+        for target in request.topicPartitions ?? partitionsNeeding(election) {
+            let topic = target.topic
             var results = ElectLeadersResponse.ReplicaElectionResult()
             results.topic = topic
-            for partition in partitions {
+            for partition in target.partitions {
                 do throws(DecisionFailure) {
                     decision.records += try elect(topic, partition, election, rules, logs, now)
                     results.partitionResult.append(
                         .init(partitionID: partition, errorMessage: nil))
                 } catch {
-                    // When all partitions are requested, omit those that need no election.
-                    if request.topicPartitions == nil, error.error == .electionNotNeeded {
-                        continue
-                    }
                     results.partitionResult.append(
                         .init(
                             partitionID: partition, errorCode: error.error.rawValue,
@@ -46,6 +36,18 @@ extension Controller {
             decision.response.replicaElectionResults.append(results)
         }
         return decision
+    }
+
+    /// Returns all topics in order of name, each with its partitions that need `election`.
+    func partitionsNeeding(_ election: PartitionChange.Election) -> [ElectLeadersRequest
+        .TopicPartitions]
+    {
+        var needed: [String: [Int32]] = [:]
+        let count: (LeaderCounts) -> Int = election == .preferred ? \.imbalanced : \.leaderless
+        for topic in image.topics.sorted(with: count) {
+            needed[topic.name] = topic.partitions.filter { $0.needs(election) }.map(\.id)
+        }
+        return image.topics.names.map { .init(topic: $0, partitions: needed[$0] ?? []) }
     }
 
     private func elect(
@@ -58,11 +60,7 @@ extension Controller {
         guard let partition = topic[id] else {
             throw .init(.unknownTopicOrPartition, "No such partition as \(name)-\(id)")
         }
-        let isDone =
-            election == .preferred
-            ? partition.leader == partition.preferredLeader
-            : partition.leader != PartitionImage.noLeader
-        if isDone { throw .init(.electionNotNeeded) }
+        guard partition.needs(election) else { throw .init(.electionNotNeeded) }
         let reporters = partition.replicas.filter {
             rules.mayLead($0, partition) && rules.reportsLogs($0)
         }
@@ -86,5 +84,22 @@ extension Controller {
                     ? .preferredLeaderNotAvailable : .eligibleLeadersNotAvailable)
         }
         return [.partitionChangeRecord(record)]
+    }
+}
+
+extension PartitionImage {
+    fileprivate func needs(_ election: PartitionChange.Election) -> Bool {
+        election == .preferred ? leader != preferredLeader : leader == Self.noLeader
+    }
+}
+
+extension ElectLeadersRequest {
+    /// The requested election; `nil` for an unknown type.
+    var election: PartitionChange.Election? {
+        switch electionType {
+        case 0: .preferred
+        case 1: .unclean
+        default: nil
+        }
     }
 }

@@ -29,7 +29,7 @@ extension Controller {
         guard candidates(image.topics.leaders) > 0 else { return Decision((), isAtomic: false) }
         let rules = ElectionRules(self)
         var records: [MetadataRecord] = []
-        for topic in image.topics.sorted where candidates(topic.leaders) > 0 {
+        for topic in image.topics.sorted(with: candidates) {
             if election == .unclean, !rules.allowsUnclean(topic) { continue }
             let change = rules.changes(in: topic)
             for partition in topic.partitions where isConcerned(partition) {

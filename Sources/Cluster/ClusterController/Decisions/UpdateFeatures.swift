@@ -195,8 +195,7 @@ extension Controller {
             let minimum = settings.staticConfigs.numberIfSet(key) ?? 1
             records.append(.configRecord(ConfigRecord(.allBrokers, key.name, "\(minimum)")))
         }
-        for resource in image.configs.resources
-        where resource.type == .broker && resource != .allBrokers {
+        for resource in image.configs.resources(of: .broker) where resource != .allBrokers {
             if image.configs[resource][key] != nil {
                 records.append(.configRecord(ConfigRecord(resource, key.name, nil)))
             }

@@ -3,8 +3,6 @@ public import KafkaSecurity
 extension Controller {
     /// Returns an authorizer for the image's ACLs, or `nil` if authorization is disabled.
     public func makeAuthorizer() -> Authorizer? {
-        settings.authorization.map {
-            Authorizer($0, image.security.acls.values.lazy.compactMap(\.acl))
-        }
+        settings.authorization.map { Authorizer($0, index: image.security.aclIndex) }
     }
 }

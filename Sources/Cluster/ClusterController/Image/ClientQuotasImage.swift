@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaSecurity
 import KafkaText
+import KafkaWire
 
 /// The entity that a client quota applies to: a user, a client id, both, or an IP (KIP-546,
 /// KIP-612).
@@ -36,6 +37,15 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
 /// All client quotas.
 public struct ClientQuotasImage: Equatable, Sendable {
     private var byEntity = SortedMap<ClientQuotaEntity, [String: Double]>()
+    /// The entities by each part but their first, which `byEntity` is ordered by.
+    private var byLaterPart = ReplayOnly(value: SortedMap<PartKey, Void>())
+
+    private struct PartKey: Comparable, Sendable {
+        let part: ClientQuotaEntity.Part
+        let entity: ClientQuotaEntity
+
+        static func < (a: Self, b: Self) -> Bool { (a.part, a.entity) < (b.part, b.entity) }
+    }
 
     /// The quotas of one entity by key (`producer_byte_rate`, …); empty when it has none.
     public subscript(entity: ClientQuotaEntity) -> [String: Double] { byEntity[entity] ?? [:] }
@@ -43,8 +53,20 @@ public struct ClientQuotasImage: Equatable, Sendable {
     /// Whether no quota is set.
     public var isEmpty: Bool { byEntity.count == 0 }
 
+    /// The number of entities that have quotas.
+    public var count: Int { byEntity.count }
+
     /// All entities that have quotas, sorted.
     public var entities: [ClientQuotaEntity] { byEntity.sortedKeys }
+
+    /// Returns the entities that have quotas and contain `part`, sorted. Visits no others.
+    func entities(with part: ClientQuotaEntity.Part) -> [ClientQuotaEntity] {
+        let first = byEntity.entries(from: ClientQuotaEntity([part]))
+            .prefix { $0.key.parts.first == part }
+        let later = byLaterPart.value.entries(from: PartKey(part: part, entity: .init([])))
+            .prefix { $0.key.part == part }
+        return (first.map(\.key) + later.map(\.key.entity)).sorted()
+    }
 
     /// Returns the most specific quota for `key` that applies to a client. As in Kafka, the user's
     /// quotas take precedence over the default user's, and both over quotas for a client id alone.
@@ -104,6 +126,9 @@ public struct ClientQuotasImage: Equatable, Sendable {
         var quotas = byEntity[entity] ?? [:]
         quotas[record.key] = record.remove ? nil : record.value
         byEntity[entity] = quotas.isEmpty ? nil : quotas
+        for part in entity.parts.dropFirst() {
+            byLaterPart.value[PartKey(part: part, entity: entity)] = quotas.isEmpty ? nil : ()
+        }
     }
 
     /// The records that re-create all quotas, sorted by entity and key.

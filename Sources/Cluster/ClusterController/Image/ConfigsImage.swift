@@ -1,6 +1,7 @@
 import KafkaConfig
 import KafkaProtocol
 import KafkaText
+import KafkaWire
 
 /// The dynamic configs of all resources, without defaults. Each value is parsed when its record is
 /// replayed.
@@ -14,8 +15,17 @@ public struct ConfigsImage: Equatable, Sendable {
         byResource[resource] ?? [:]
     }
 
+    /// The number of resources that have configs.
+    public var count: Int { byResource.count }
+
     /// All resources that have configs, in ascending order, copied on each access.
     public var resources: [ConfigResource] { byResource.sortedKeys }
+
+    /// Returns the resources of one type that have configs, in ascending order, and visits no
+    /// others.
+    public func resources(of type: ConfigResourceType) -> [ConfigResource] {
+        byResource.entries(from: ConfigResource(type, "")).prefix { $0.key.type == type }.map(\.key)
+    }
 
     mutating func apply(_ record: ConfigRecord) {
         let resource = ConfigResource(
@@ -26,7 +36,7 @@ public struct ConfigsImage: Equatable, Sendable {
         // The record deletes a config that is not set, which only Martlet 0.1.0 wrote: it treated
         // Unicode-equivalent names as equal. Delete the config under every such name; `==` matches
         // them.
-        for other in resources where other.type == resource.type && other.name == resource.name {
+        for other in resources(of: resource.type) where other.name == resource.name {
             apply(record, to: other)
         }
     }

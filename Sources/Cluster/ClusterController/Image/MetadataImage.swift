@@ -39,6 +39,12 @@ public struct MetadataImage: Equatable, Sendable {
         controllers.values.sorted { $0.id < $1.id }
     }
 
+    /// The number of partitions, config resources, quota entities, ACLs, credentials and tokens.
+    package var entryCount: Int {
+        topics.partitionCount + configs.count + quotas.count + security.acls.count
+            + security.scram.count + security.delegationTokens.count
+    }
+
     /// Indexes the partitions by broker, in this image and those that replay derives from it, so
     /// that a decision about a broker visits only its partitions. Only a controller needs this.
     public mutating func indexReplicas() { topics.indexReplicas() }

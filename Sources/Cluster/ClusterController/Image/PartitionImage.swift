@@ -42,7 +42,7 @@ public struct PartitionImage: Equatable, Sendable {
     /// The first replica, to which leader balancing restores leadership.
     public var preferredLeader: Int32 { lists.firstReplica ?? Self.noLeader }
     /// Whether a reassignment is in progress.
-    public var isReassigning: Bool { !addingReplicas.isEmpty || !removingReplicas.isEmpty }
+    public var isReassigning: Bool { !lists.adding.isEmpty || !lists.removing.isEmpty }
     /// Whether the partition has eligible or last known leaders.
     var hasEligibleLeaders: Bool { !lists.eligible.isEmpty || !lists.lastKnown.isEmpty }
 

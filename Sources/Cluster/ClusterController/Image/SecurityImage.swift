@@ -55,14 +55,39 @@ public struct SecurityImage: Equatable, Sendable {
     public internal(set) var scram = SortedMap<ScramCredentialKey, UserScramCredentialRecord>()
     /// The delegation tokens, by token id.
     public internal(set) var delegationTokens = SortedMap<UTF8Key, DelegationTokenRecord>()
+    private var indexedACLs = ReplayOnly(value: ACLIndex())
+    /// `nil` until `indexTokens` is called.
+    private var tokenIndex = ReplayOnly<TokenIndex?>(value: nil)
 
-    mutating func apply(_ record: AccessControlEntryRecord) { acls[record.id] = record }
+    /// The ACLs whose codes this version knows, by resource and by principal.
+    var aclIndex: ACLIndex { indexedACLs.value }
+
+    /// Builds the index of the tokens by HMAC, unless it exists. Replay then maintains it.
+    mutating func indexTokens(_ settings: DelegationTokenSettings) {
+        guard tokenIndex.value == nil else { return }
+        var index = TokenIndex(settings)
+        for token in delegationTokens.values { index.set(token.tokenID, exists: true) }
+        tokenIndex.value = index
+    }
+
+    /// Returns the tokens that may have the HMAC `code`: all of them without `indexTokens`.
+    func tokens(mayHaveCode code: [UInt8]) -> [DelegationTokenRecord] {
+        tokenIndex.value?.candidates(for: code).compactMap { delegationTokens[$0] }
+            ?? Array(delegationTokens.values)
+    }
+
+    mutating func apply(_ record: AccessControlEntryRecord) {
+        if let replaced = acls[record.id]?.acl { indexedACLs.value.remove(replaced, id: record.id) }
+        acls[record.id] = record
+        if let acl = record.acl { indexedACLs.value.insert(acl, id: record.id) }
+    }
 
     mutating func apply(_ record: RemoveAccessControlEntryRecord) throws(ReplayError) {
-        guard acls[record.id] != nil else {
+        guard let removed = acls[record.id] else {
             throw .inconsistent("cannot remove ACL \(record.id), which does not exist")
         }
         acls[record.id] = nil
+        if let acl = removed.acl { indexedACLs.value.remove(acl, id: record.id) }
     }
 
     mutating func apply(_ record: UserScramCredentialRecord) {
@@ -89,9 +114,32 @@ public struct SecurityImage: Equatable, Sendable {
 
     mutating func apply(_ record: DelegationTokenRecord) {
         delegationTokens[UTF8Key(record.tokenID)] = record
+        tokenIndex.value?.set(record.tokenID, exists: true)
     }
 
     mutating func apply(_ record: RemoveDelegationTokenRecord) {
         delegationTokens[UTF8Key(record.tokenID)] = nil
+        tokenIndex.value?.set(record.tokenID, exists: false)
+    }
+}
+
+/// The ids of the delegation tokens, by the first 8 of the 64 bytes of their HMACs. The time of a
+/// lookup reveals nothing about the other bytes, which the caller must compare in constant time.
+private struct TokenIndex: Sendable {
+    private let settings: DelegationTokenSettings
+    private var ids = SortedMap<UInt64, [UTF8Key]>()
+
+    init(_ settings: DelegationTokenSettings) { self.settings = settings }
+
+    func candidates(for code: [UInt8]) -> [UTF8Key] { ids[Self.key(of: code)] ?? [] }
+
+    mutating func set(_ id: String, exists: Bool) {
+        let key = Self.key(of: settings.code(ofToken: id))
+        let kept = (ids[key] ?? []).filter { $0 != UTF8Key(id) } + (exists ? [UTF8Key(id)] : [])
+        ids[key] = kept.isEmpty ? nil : kept
+    }
+
+    private static func key(of code: [UInt8]) -> UInt64 {
+        code.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 }

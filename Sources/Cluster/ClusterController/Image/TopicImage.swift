@@ -67,12 +67,14 @@ struct PartitionTransition {
     }
 }
 
-/// The numbers of partitions that may need an election.
+/// The numbers of partitions that may need an election, or whose replicas are changing.
 public struct LeaderCounts: Equatable, Sendable {
     /// The number of partitions without a leader.
     public private(set) var leaderless = 0
     /// The number of partitions that their preferred leader does not lead.
     public private(set) var imbalanced = 0
+    /// The number of partitions that are being reassigned.
+    private(set) var reassigning = 0
 
     mutating func apply(_ transition: PartitionTransition) {
         if let old = transition.old { count(old, as: -1) }
@@ -82,15 +84,18 @@ public struct LeaderCounts: Equatable, Sendable {
     mutating func add(_ other: LeaderCounts) {
         leaderless += other.leaderless
         imbalanced += other.imbalanced
+        reassigning += other.reassigning
     }
 
     mutating func subtract(_ other: LeaderCounts) {
         leaderless -= other.leaderless
         imbalanced -= other.imbalanced
+        reassigning -= other.reassigning
     }
 
     fileprivate mutating func count(_ partition: PartitionImage, as step: Int) {
         if partition.leader == PartitionImage.noLeader { leaderless += step }
         if partition.leader != partition.preferredLeader { imbalanced += step }
+        if partition.isReassigning { reassigning += step }
     }
 }

@@ -28,11 +28,19 @@ public struct TopicsImage: Equatable, Sendable {
     /// All topics, sorted by name.
     public var sorted: [TopicImage] { ids.compactMap { byID[$0.value] } }
 
+    /// Returns the topics for which `count` is positive, sorted by name. Visits no topic if there
+    /// is none, and never their partitions.
+    func sorted(with count: (LeaderCounts) -> Int) -> [TopicImage] {
+        guard count(leaders) > 0 else { return [] }
+        return byID.values.filter { count($0.leaders) > 0 }
+            .sorted { UTF8Key($0.name) < UTF8Key($1.name) }
+    }
+
     /// All topics, sorted by id.
     var unordered: some Sequence<TopicImage> { byID.values }
 
     /// Returns the topic names from `first` on, in ascending order.
-    func names(from first: String) -> some Sequence<String> {
+    package func names(from first: String) -> some Sequence<String> {
         ids.entries(from: UTF8Key(first)).lazy.map { $0.key.string }
     }
 

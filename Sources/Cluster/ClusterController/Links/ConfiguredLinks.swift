@@ -100,8 +100,8 @@ extension MetadataImage {
 
     /// Returns the ACLs in order of ID. A link's ACLs share the upper half of its ID.
     package func acls(ownedBy link: LinkSettings) -> [(id: KafkaUUID, acl: ACL, isOwned: Bool)] {
-        security.acls.sortedKeys.compactMap { id in
-            security.acls[id]?.acl.map { (id, $0, id.high == link.id.high) }
+        security.acls.compactMap { id, record in
+            record.acl.map { (id, $0, id.high == link.id.high) }
         }
     }
 }

@@ -8,6 +8,15 @@ private enum MatchType {
     static let any: Int8 = 2
 }
 
+extension DescribeClientQuotasRequest {
+    /// The only entity that the filter can match, or `nil` if it can match several.
+    package var exactEntity: ClientQuotaEntity? {
+        guard strict, !components.isEmpty, components.allSatisfy({ $0.matchType != MatchType.any })
+        else { return nil }
+        return ClientQuotaEntity(components.map { .init(type: $0.entityType, name: $0.match) })
+    }
+}
+
 extension MetadataImage {
     /// Returns the quotas of the entities that match a filter, sorted (KIP-546).
     ///
@@ -26,7 +35,7 @@ extension MetadataImage {
             return response
         }
         response.errorMessage = nil
-        let fitting = quotas.entities.filter { Self.fits($0, request) }
+        let fitting = quotaCandidates(for: request).filter { Self.fits($0, request) }
         response.entries = fitting.map { entity in
             var entry = DescribeClientQuotasResponse.EntryData()
             entry.entity = entity.parts.map { .init(entityType: $0.type, entityName: $0.name) }
@@ -36,6 +45,15 @@ extension MetadataImage {
             return entry
         }
         return response
+    }
+
+    /// Returns the entities that may match a valid filter, sorted.
+    func quotaCandidates(for request: DescribeClientQuotasRequest) -> [ClientQuotaEntity] {
+        if let entity = request.exactEntity { return quotas[entity].isEmpty ? [] : [entity] }
+        guard let named = request.components.first(where: { $0.matchType != MatchType.any }) else {
+            return quotas.entities
+        }
+        return quotas.entities(with: .init(type: named.entityType, name: named.match))
     }
 
     private static func fits(

@@ -13,27 +13,20 @@ extension Controller {
     /// (another broker's configs, an empty name, log levels, an unknown type).
     public func describeConfigs(_ request: DescribeConfigsRequest) -> DescribeConfigsResponse {
         var response = DescribeConfigsResponse()
+        var shared = SharedEntries(request: request)
         for resource in request.resources {
             var result = Result()
             result.resourceType = resource.resourceType
             result.resourceName = resource.resourceName
             result.errorMessage = nil
             do throws(DecisionFailure) {
-                var entries = try entries(
-                    of: ConfigResource(
-                        ConfigResourceType(rawValue: resource.resourceType),
-                        resource.resourceName))
+                let type = ConfigResourceType(rawValue: resource.resourceType)
+                result.configs = try entries(
+                    of: ConfigResource(type, resource.resourceName), &shared)
                 // Filter by the requested keys. An empty list, like a null one, requests all keys.
                 if let keys = resource.configurationKeys, !keys.isEmpty {
-                    entries.removeAll { !keys.contains($0.name) }
+                    result.configs = result.configs.filter { keys.contains($0.name) }
                 }
-                if !request.includeSynonyms {
-                    for index in entries.indices { entries[index].synonyms = [] }
-                }
-                if !request.includeDocumentation {
-                    for index in entries.indices { entries[index].documentation = nil }
-                }
-                result.configs = entries
             } catch {
                 result.errorCode = error.error.rawValue
                 result.errorMessage = error.message ?? error.error.message
@@ -43,7 +36,24 @@ extension Controller {
         return response
     }
 
-    private func entries(of resource: ConfigResource) throws(DecisionFailure) -> [Entry] {
+    /// The entries that the resources of one request have in common, so that each is computed once.
+    private struct SharedEntries {
+        let request: DescribeConfigsRequest
+        /// The entries of a resource without overrides, by the code of its type's source.
+        var defaults: [Int8: [Entry]] = [:]
+
+        /// Returns an entry without the parts that were not requested.
+        func trimmed(_ entry: Entry) -> Entry {
+            var entry = entry
+            if !request.includeSynonyms { entry.synonyms = [] }
+            if !request.includeDocumentation { entry.documentation = nil }
+            return entry
+        }
+    }
+
+    private func entries(
+        of resource: ConfigResource, _ shared: inout SharedEntries
+    ) throws(DecisionFailure) -> [Entry] {
         switch resource.type {
         case .topic:
             if let flaw = TopicName.flaw(of: resource.name) {
@@ -55,8 +65,8 @@ extension Controller {
             return entries(
                 TopicConfigs.all, of: resource, source: .dynamicTopic,
                 brokerKey: { TopicConfigs.synonyms($0).first?.name },
-                values: topicConfigs(of: resource.name))
-        case .broker: return try brokerEntries(resource.name)
+                values: { EffectiveTopicConfigs(own: $0, broker: brokerConfigs) }, &shared)
+        case .broker: return try brokerEntries(resource.name).map(shared.trimmed)
         case .clientMetrics:
             if resource.name.isEmpty {
                 throw .init(
@@ -64,8 +74,7 @@ extension Controller {
             }
             return entries(
                 ClientMetricsConfigs.all, of: resource, source: .clientMetrics,
-                brokerKey: { _ in nil },
-                values: image.configs[resource])
+                brokerKey: { _ in nil }, values: { $0 }, &shared)
         case .group:
             if resource.name.isEmpty {
                 throw .init(.invalidRequest, "Group name must not be empty")
@@ -73,7 +82,7 @@ extension Controller {
             return entries(
                 GroupConfigs.all, of: resource, source: .group,
                 brokerKey: GroupConfigs.brokerSynonym,
-                values: EffectiveGroupConfigs(own: image.configs[resource], broker: brokerConfigs))
+                values: { EffectiveGroupConfigs(own: $0, broker: brokerConfigs) }, &shared)
         case .brokerLogger:
             throw .init(
                 .invalidRequest,
@@ -102,11 +111,10 @@ extension Controller {
     /// broker values.
     private func entries(
         _ definitions: [ConfigDefinition], of resource: ConfigResource, source: ConfigSource,
-        brokerKey: (String) -> String?, values: some ConfigValues
+        brokerKey: (String) -> String?, values: (ConfigSet) -> some ConfigValues,
+        _ shared: inout SharedEntries
     ) -> [Entry] {
-        let overrides = image.configs[resource]
-        let shown = definitions.filter { !$0.isInternal || overrides[$0.name] != nil }
-        return shown.map { definition in
+        func describe(_ definition: ConfigDefinition, _ overrides: ConfigSet) -> Entry {
             var synonyms: [Synonym] = []
             if let value = overrides.value(named: definition.name)?.description {
                 synonyms.append(
@@ -120,10 +128,22 @@ extension Controller {
                         name: definition.name, value: value,
                         source: ConfigSource.defaultValue.rawValue))
             }
-            return entry(
-                definition.name, definition,
-                value: values.value(named: definition.name)?.description ?? definition.defaultValue,
-                synonyms: synonyms)
+            let value = values(overrides).value(named: definition.name)?.description
+            return shared.trimmed(
+                entry(
+                    definition.name, definition, value: value ?? definition.defaultValue,
+                    synonyms: synonyms))
+        }
+        let defaults =
+            shared.defaults[source.rawValue]
+            ?? definitions.filter { !$0.isInternal }.map { describe($0, [:]) }
+        shared.defaults[source.rawValue] = defaults
+        let overrides = image.configs[resource]
+        guard overrides.count > 0 else { return defaults }
+        var rest = defaults[...]
+        return definitions.compactMap { definition in
+            let common = definition.isInternal ? nil : rest.popFirst()
+            return overrides[definition.name] == nil ? common : describe(definition, overrides)
         }
     }
 

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaSecurity
 import KafkaText
 
 extension MetadataImage {
@@ -8,27 +9,24 @@ extension MetadataImage {
     public func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest
     ) -> DescribeUserScramCredentialsResponse {
-        var byUser: UTF8Dictionary<[UserScramCredentialRecord]> = [:]
-        for key in security.scram.sortedKeys {
-            if let credential = security.scram[key] {
-                byUser[key.user, default: []].append(credential)
-            }
-        }
         var requested = request.users?.map(\.name) ?? []
-        if requested.isEmpty { requested = byUser.keys }
-        let duplicates = Controller.duplicates(requested)
+        if requested.isEmpty { requested = Array(UTF8Set(security.scram.map(\.key.user))) }
+        let duplicates = UTF8Set(Controller.duplicates(requested))
         var response = DescribeUserScramCredentialsResponse()
         response.errorMessage = nil
         for user in UTF8Set(requested).sortedByBytes() {
             var result = DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult()
             result.user = user
             result.errorMessage = nil
-            if duplicates.containsBytes(of: user) {
+            let credentials = [ScramHash.sha256, .sha512].compactMap {
+                security.scram[ScramCredentialKey(user: user, $0)]
+            }
+            if duplicates.contains(user) {
                 result.errorCode = KafkaError.duplicateResource.rawValue
                 result.errorMessage =
                     "Cannot describe SCRAM credentials for the same user twice in a single "
                     + "request: \(user)"
-            } else if let credentials = byUser[user] {
+            } else if !credentials.isEmpty {
                 result.credentialInfos = credentials.map {
                     .init(mechanism: $0.mechanism, iterations: $0.iterations)
                 }

@@ -33,7 +33,7 @@ extension ClusterView {
         case .topic: image.topics.names
         case .broker, .brokerLogger:
             image.sortedBrokers.filter { $0.endpoint(of: listener) != nil }.map { "\($0.id)" }
-        default: image.configs.resources.filter { $0.type == type }.map(\.name)
+        default: image.configs.resources(of: type).map(\.name)
         }
     }
 }
