@@ -47,6 +47,8 @@ struct PeerConnectionCore {
     private var setupDeadline = Int64.max
     /// No request in flight times out before this instant.
     private var progressDeadline = Int64.min
+    /// When bytes were last received (monotonic ns).
+    private var lastReceived: Int64 = 0
     private var failures = 0
     private var dialogue: OutgoingConnection<PeerRequest>
     private var nonces: Nonces
@@ -83,13 +85,24 @@ struct PeerConnectionCore {
         return effects
     }
 
+    /// How long a link's connection stays open without a request, in ns. Its link may have been
+    /// deleted or reconfigured.
+    static let linkIdleNs: Int64 = 60_000_000_000
+
+    /// When an open connection is closed because it is unused (monotonic ns).
+    private var idleDeadline: Int64 {
+        let isUnused = endpoint.link != nil && dialogue.inFlight.isEmpty && waiting.isEmpty
+        return isUnused ? lastReceived + Self.linkIdleNs : .max
+    }
+
     /// The instant (monotonic ns) at which `timersDue` has something to do.
     var nextDeadline: Int64? {
         var next = Int64.max
         switch state {
         case .backingOff(let until): next = until
         case .connecting, .settingUp: next = setupDeadline
-        case .idle, .ready: break
+        case .ready: next = idleDeadline
+        case .idle: break
         }
         for entry in waiting { next = min(next, entry.deadline) }
         for entry in dialogue.inFlight { next = min(next, max(entry.deadline, progressDeadline)) }
@@ -160,6 +173,7 @@ struct PeerConnectionCore {
         case .idle, .connecting, .backingOff: return
         case .settingUp, .ready: break
         }
+        lastReceived = now.monotonicNs
         // Move the reader out of `self` while it runs, because handling its output mutates `self`.
         var reader = self.reader
         self.reader = PeerResponseReader(limit: settings.frameBytes)
@@ -222,6 +236,9 @@ struct PeerConnectionCore {
         case .connecting, .settingUp:
             guard setupDeadline <= instant else { return }
             failConnection("connection setup timed out after \(settings.setupTimeoutMs) ms", now)
+        case .ready where idleDeadline <= instant:
+            effects.append(.close(id))
+            state = .idle
         case .backingOff, .idle, .ready: break
         }
     }

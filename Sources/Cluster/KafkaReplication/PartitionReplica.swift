@@ -71,6 +71,7 @@ public final class PartitionReplica {
 
     /// Switches to an identical copy of the log in another log directory.
     public func replaceLog(with log: PartitionLog) {
+        log.producerTally = self.log.producerTally.take()
         self.log = log
         flush = FlushProgress()
     }

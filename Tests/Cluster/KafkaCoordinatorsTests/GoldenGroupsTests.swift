@@ -19,7 +19,7 @@ import Testing
             let machine = GroupMachine(random: SystemRandomNumberGenerator())
             var replay = CoordinatorReplay()
             _ = try replay.replay(log.span.bytes, from: .zero, into: machine)
-            for (name, group) in machine.groups {
+            for (name, group) in machine.groups.sortedByKey() {
                 found[name] = .init(
                     group: name, state: group.common.stateName.uppercased(),
                     type: group.common.typeName.uppercased(),

@@ -174,9 +174,14 @@ final class GroupTranscript {
     ) -> Bool {
         switch name {
         case "list":
-            machine.listGroups(
-                ListGroupsRequest(
-                    statesFilter: event.list("states"), typesFilter: event.list("types")), caller)
+            let request = ListGroupsRequest(
+                statesFilter: event.list("states"), typesFilter: event.list("types"))
+            let groups = slices { machine.listGroups(request, &$0, &$1) }.joined()
+            machine.reply(
+                to: caller, ListGroupsResponse(groups: groups.sorted { $0.groupID < $1.groupID })
+            ) {
+                ListGroupsResponse(errorCode: $0.rawValue)
+            }
         case "describe": machine.describeGroup(event.group, version: event.version(6), caller)
         case "members": machine.describeConsumerGroup(event.group, caller)
         case "delete": machine.deleteGroup(event.group, caller)

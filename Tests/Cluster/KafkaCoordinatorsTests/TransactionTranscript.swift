@@ -106,12 +106,14 @@ final class TransactionTranscript {
             }
             if word.hasPrefix("older=") { filter.durationMs = Int64(word.dropFirst(6)) ?? -1 }
         }
-        machine.list(
-            filter,
-            Respondent(caller()) { result in
-                ListTransactionsResponse(
-                    errorCode: Self.code(result), transactionStates: (try? result.get()) ?? [])
-            }, now)
+        let respondent = Respondent<[ListTransactionsResponse.TransactionState]>(caller()) {
+            result in
+            ListTransactionsResponse(
+                errorCode: Self.code(result), transactionStates: (try? result.get()) ?? [])
+        }
+        let states = slices { machine.list(filter, now, &$0, &$1) }.joined()
+        machine.outbox.reply(
+            respondent.reply(.success(states.sorted { $0.transactionalID < $1.transactionalID })))
     }
 
     /// Completes the oldest marker order for `id`. All partitions succeed except those listed in

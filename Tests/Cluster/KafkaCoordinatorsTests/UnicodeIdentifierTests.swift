@@ -151,7 +151,7 @@ private let decomposed = "Jose\u{301}"
             record(composed, .empty, producer: 1), record(decomposed, outdated, producer: 1),
             record(composed, .completeCommit, producer: 1),
         ])
-        #expect(machine.transactions.keys.hasSameBytes(as: [composed]))
+        #expect(machine.transactions.map(\.key.string).hasSameBytes(as: [composed]))
         #expect(machine.open.isEmpty && machine.completions.isEmpty)
         #expect(tombstones.hasSameBytes(as: [decomposed]))
     }

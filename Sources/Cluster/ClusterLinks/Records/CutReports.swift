@@ -25,7 +25,7 @@ extension LinkContext {
         else { return nil }
         var step = LinkStep(.setAside, topic, state)
         // A reversal ends this cluster's own transactions, whose coordinators may still commit.
-        let producers = host.read(leader) { $0.log.activeProducers() } ?? []
+        let producers = host.read(leader) { $0.log.producersInTransaction() } ?? []
         let open = producers.compactMap { $0.openTransaction(in: name.partition) }
         step.report = LinkReport(setAside: [range], open: state.sharedPartitions == nil ? [] : open)
         return step

@@ -19,13 +19,15 @@ struct PartitionSeal {
         let epoch = leader.epoch
         let nowMs = context.host.now.wallMs
         var producers: [ProducerState] = []
+        var maxProducerID: ProducerID?
         var aborted: [ProducerState] = []
         let failure = context.host.append(to: leader, bytes: 0) { replica throws(AppendError) in
             let log = replica.log
             // Followers that have copied more than this leader now find where they diverge.
             log.begin(epoch: epoch)
             guard state.phase == .finishing else {
-                producers = log.activeProducers()
+                producers = log.producersInTransaction()
+                maxProducerID = log.producerStates.lastID
                 let isAnyAbsent = replica.isAgreed() && !replica.isAgreed(byAll: true)
                 guard state.isForced, isAnyAbsent, !replica.hasEndMarker else { return }
                 return try markEnd(of: log, nowMs: nowMs)
@@ -41,7 +43,7 @@ struct PartitionSeal {
                 "aborted the transaction of producer \(open.producerID) in \(name), which starts "
                     + "at offset \(open.firstOffset)")
         }
-        status.maxProducerID = producers.last?.producerID.rawValue
+        status.maxProducerID = maxProducerID?.rawValue
         let open = producers.compactMap { $0.openTransaction(in: name.partition) }
         status.openTransactions = Array(open.prefix(LinkReport.maxEntries))
         return failure.map { LinkFinding(.unavailable, "\(name)", "Cannot end the copy: \($0).") }
@@ -76,7 +78,7 @@ extension PartitionReplica {
     var oldestOpenTransaction: [OpenLinkTransaction] {
         guard visibleEnd(readCommitted: true) < highWatermark else { return [] }
         let partition = log.topicPartition.partition
-        let open = log.activeProducers().compactMap { $0.openTransaction(in: partition) }
+        let open = log.producersInTransaction().compactMap { $0.openTransaction(in: partition) }
         return open.min { $0.firstOffset < $1.firstOffset }.map { [$0] } ?? []
     }
 }

@@ -16,7 +16,11 @@ public final class GroupMachine: CoordinatorMachine {
             if environment.metadata.version != oldValue.metadata.version { applyTopicChanges() }
         }
     }
-    var groups: UTF8Dictionary<Group> = [:]
+    var groups = SlotTable<UTF8Key, Group>()
+    /// The share groups that may have state in each topic.
+    var shareGroupsByTopic = TopicIndex<KafkaUUID, UTF8Key>()
+    /// The check for expired offsets that is in progress, or the next one.
+    var expirySweep = Sweep()
     var offsets = OffsetStore()
     var timers = GroupTimers()
     /// The number of epochs that share groups have started since the load.
@@ -47,7 +51,7 @@ public final class GroupMachine: CoordinatorMachine {
             replay(record, of: StreamsGroupDetails.self)
         case .shareMember, .shareGroup, .shareTarget, .shareTargetMember, .shareAssignment,
             .sharePartitions:
-            replay(record, of: ShareGroupDetails.self)
+            replayShare(record)
         }
     }
 
@@ -61,39 +65,36 @@ public final class GroupMachine: CoordinatorMachine {
         // Create an empty group for committed offsets that have none, so that they can be listed,
         // deleted and expired. Martlet 0.1.0 could leave such offsets: it deleted a group but wrote
         // the tombstones of its offsets under a different, Unicode-equivalent id.
-        for name in offsets.committed.sortedGroups + offsets.open.sortedGroups {
-            replayGroupOfCommit(name)
+        let orphans = (offsets.committed.groupIDs + offsets.open.groupIDs).filter {
+            groups[$0] == nil
         }
-        for name in groups.keys.sortedByBytes() {
-            switch groups[name] {
+        for name in orphans.sortedByBytes() { replayGroupOfCommit(name) }
+        for group in groups.values {
+            switch group {
             case .classic(let group): classicLoaded(group, now)
             case .consumer(let group): startTimers(of: group, now)
             case .streams(let group): startTimers(of: group, now)
             case .share(let group): startTimers(of: group, now)
-            case nil: break
             }
         }
         scheduleOffsetExpiry(now)
     }
 
     public func unload(_ error: KafkaError) {
-        for name in groups.keys.sortedByBytes() {
-            switch groups[name] {
-            case .classic(let group): classicUnload(group, error)
-            case .consumer, .streams, .share, nil: break
-            }
-        }
+        for case .classic(let group) in groups.values { classicUnload(group, error) }
     }
 
     public var nextDeadline: Int64? { timers.next }
 
     public func timersDue(_ now: ClockReading, expiryMs: Int64) {
-        while let timer = timers.popDue(by: now.monotonicMs) {
+        var budget = WorkBudget()
+        while !budget.isSpent, let timer = timers.popDue(by: now.monotonicMs) {
+            budget.spend(WorkBudget.operation)
             switch timer.kind {
             case .classicSession: classicSessionExpired(timer, now)
             case .classicJoin: classicJoinExpired(timer, now)
             case .classicSync: classicSyncExpired(timer, now)
-            case .offsetExpiry: expireOffsets(now, expiryMs: expiryMs)
+            case .offsetExpiry: expireOffsets(now, expiryMs: expiryMs, &budget)
             case .memberSession, .memberRevocation, .consumerJoin, .consumerSync:
                 memberTimerExpired(timer, now)
             case .streamsDelay: streamsDelayExpired(timer.group, now)

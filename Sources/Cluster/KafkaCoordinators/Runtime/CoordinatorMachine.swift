@@ -30,7 +30,8 @@ public protocol CoordinatorMachine: AnyObject, SendableMetatype {
     /// Called when the partition moves or its log fails. Fails all pending requests with `error`.
     func unload(_ error: KafkaError)
 
-    /// Runs the timers that are due.
+    /// Runs the timers that are due, for one `WorkBudget`. If work remains, `nextDeadline` stays
+    /// due.
     ///
     /// - Parameter expiryMs: the time since 1970 by which stored state expires. It differs from
     ///   `now.wallMs` if the node does not trust its wall clock.

@@ -23,7 +23,7 @@ package struct RestoredGroups {
         consumerGroups.formUnion(positions.offsets.store.committed.sortedGroups.map { UTF8Key($0) })
         shareGroups.merge(positions.offsets.shareTopics) { $1 }
         epochs.merge(positions.offsets.shareEpochs) { $1 }
-        states.merge(positions.shares.states) { $1 }
+        for (key, stored) in positions.shares.states { states[key] = stored }
     }
 
     /// Describes each group that has a position, in a deterministic order.

@@ -10,7 +10,11 @@ public final class ShareMachine: CoordinatorMachine {
     public var outbox = CoordinatorOutbox<ShareRecord, ShareCommand>()
     /// The settings and cluster metadata. It must be set before any operation.
     public var environment = GroupEnvironment.none
-    private(set) var states: [SharePartitionKey: StoredShareState] = [:]
+    private(set) var states = SlotTable<SharePartitionKey, StoredShareState>()
+    /// The share-partitions of each topic that have state.
+    private(set) var keysByTopic = TopicIndex<KafkaUUID, SharePartitionKey>()
+    /// The snapshots of idle share-partitions that are in progress; `nil` between rounds.
+    private var snapshotSweep: Sweep?
     /// When the periodic tasks are due, in monotonic milliseconds.
     private var nextSnapshots = Int64.max
     private var nextPruning = Int64.max
@@ -30,13 +34,24 @@ public final class ShareMachine: CoordinatorMachine {
     public func replay(_ record: ShareRecord, at offset: Offset, by writer: RecordWriter) {
         switch record {
         case .snapshot(let key, let value?):
-            states[key, default: StoredShareState(at: offset)].replay(value, at: offset)
-        case .snapshot(let key, nil): states[key] = nil
+            create(key, at: offset)
+            states[key]?.replay(value, at: offset)
+        case .snapshot(let key, nil):
+            states[key] = nil
+            keysByTopic.remove(key, from: key.topicID)
         case .update(let key, let value?):
             // If its snapshot was pruned, a later snapshot or tombstone replaces the result.
-            states[key, default: StoredShareState(at: offset)].replay(value)
+            create(key, at: offset)
+            states[key]?.replay(value)
         case .update(_, nil): break
         }
+    }
+
+    /// Creates the state of a share-partition, unless it exists.
+    private func create(_ key: SharePartitionKey, at offset: Offset) {
+        guard states[key] == nil else { return }
+        states[key] = StoredShareState(at: offset)
+        keysByTopic.insert(key, in: key.topicID)
     }
 
     public func replay(_ marker: CoordinatorMarker) {}
@@ -51,43 +66,52 @@ public final class ShareMachine: CoordinatorMachine {
     public var nextDeadline: Int64? { min(nextSnapshots, nextPruning) }
 
     public func timersDue(_ now: ClockReading, expiryMs: Int64) {
+        var budget = WorkBudget()
         if now.monotonicMs >= nextSnapshots {
+            guard snapshotIdleStates(now, &budget) else { return }
             nextSnapshots = now.monotonicMs + settings.idleSnapshotIntervalMs
-            snapshotIdleStates(now)
         }
         if now.monotonicMs >= nextPruning {
             nextPruning = now.monotonicMs + settings.pruneIntervalMs
-            prune()
+            prune(&budget)
         }
     }
 
-    /// Deletes the state of a deleted topic.
-    public func topicDeleted(_ id: KafkaUUID) {
-        for key in states.keys.filter({ $0.topicID == id }).sorted() {
-            write([.snapshot(key, nil)])
-        }
+    /// Deletes state of a deleted topic, and returns whether none is left.
+    func deleteState(ofTopic id: KafkaUUID, _ budget: inout WorkBudget) -> Bool {
+        let keys = keysByTopic[id].sorted().prefix(WorkBudget.slice)
+        budget.spend(keys.count)
+        write(keys.map { .snapshot($0, nil) })
+        return keysByTopic[id].isEmpty
     }
 
-    /// Repeats old snapshots, so that they do not prevent pruning.
-    private func snapshotIdleStates(_ now: ClockReading) {
-        guard !states.values.allSatisfy(\.isIdle) else { return }
-        for (key, stored) in states.sorted(by: { $0.key < $1.key }) {
+    /// Repeats old snapshots, so that they do not prevent pruning. Returns whether the round is
+    /// complete.
+    private func snapshotIdleStates(_ now: ClockReading, _ budget: inout WorkBudget) -> Bool {
+        if snapshotSweep == nil, states.values.allSatisfy(\.isIdle) { return true }
+        var sweep = snapshotSweep ?? Sweep()
+        while let (key, stored) = states.next(&sweep, &budget) {
             let age = now.wallMs.saturatingDifference(stored.writtenMs)
             guard age >= settings.idleSnapshotIntervalMs || age < 0 else { continue }
             let value = ShareSnapshotValue(
                 stored.state, epoch: stored.snapshotEpoch &+ 1, createdMs: stored.createdMs,
                 writtenMs: now.wallMs)
             write([.snapshot(key, value)])
+            budget.spend(WorkBudget.operation)
         }
+        snapshotSweep = sweep.isFinished ? nil : sweep
+        return sweep.isFinished
     }
 
-    private func prune() {
+    private func prune(_ budget: inout WorkBudget) {
         // Topics that were deleted while no coordinator was active still have state. Require two
         // observations, because the metadata may lag behind the log just after a load.
-        let missing = Set(states.keys.map(\.topicID)).filter {
+        let missing = Set(keysByTopic.topics).filter {
             environment.metadata.partitionCount(of: $0) == nil
         }
-        for id in missing.intersection(missingTopics).sorted() { topicDeleted(id) }
+        // The next pruning deletes the state that exceeds the budget.
+        var removal = TopicRemoval(missing.intersection(missingTopics).sorted().map { ("", $0) })
+        removal.advance(in: self, &budget)
         missingTopics = missing
         // Stay one interval behind: with `martlet.durability=replicated`, a new snapshot may not be
         // on disk yet, and a power failure must not lose both it and its predecessors.

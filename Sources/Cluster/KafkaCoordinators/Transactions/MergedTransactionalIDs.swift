@@ -19,7 +19,7 @@ struct MergedTransactionalIDs {
     ///
     /// - Parameter transactions: The state before the record.
     mutating func replay(
-        _ id: String, _ transaction: Transaction?, in transactions: UTF8Dictionary<Transaction>
+        _ id: String, _ transaction: Transaction?, in transactions: SlotTable<UTF8Key, Transaction>
     ) -> String? {
         superseded.remove(id)
         guard let transaction, let other = latestSpellings.updateValue(id, forKey: id),

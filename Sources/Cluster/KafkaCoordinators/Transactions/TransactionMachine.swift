@@ -19,7 +19,7 @@ public final class TransactionMachine: CoordinatorMachine {
     let coordinatorEpoch: LeaderEpoch
 
     /// The state of every transactional id, as replayed from the log.
-    var transactions: UTF8Dictionary<Transaction> = [:]
+    var transactions = SlotTable<UTF8Key, Transaction>()
     /// The ids whose transaction is open.
     private(set) var open: UTF8Set = []
     /// Detects transactional ids that Martlet 0.1.0 treated as one because they are
@@ -43,6 +43,8 @@ public final class TransactionMachine: CoordinatorMachine {
     var spareProducerIDs: [ProducerID] = []
     private var abortCheckMs: Int64?
     private var expiryCheckMs: Int64?
+    /// The check for expired ids that is in progress, or the next one.
+    private var expirySweep = Sweep()
 
     public init(coordinatorEpoch: LeaderEpoch) { self.coordinatorEpoch = coordinatorEpoch }
 
@@ -82,8 +84,8 @@ public final class TransactionMachine: CoordinatorMachine {
         // Write tombstones for the transactional ids that a Unicode-equivalent spelling has
         // superseded. Otherwise compaction would keep their outdated records forever.
         writeTombstones(of: superseded.sortedByBytes())
-        let prepared = transactions.filter { $0.value.state.isPrepared }.keys.sortedByBytes()
-        for id in prepared { beginCompletion(of: id, now) }
+        let prepared = transactions.filter { $0.value.state.isPrepared }.map(\.key).sorted()
+        for id in prepared { beginCompletion(of: id.string, now) }
         watchTimeouts(now)
     }
 
@@ -104,13 +106,12 @@ public final class TransactionMachine: CoordinatorMachine {
     public func timersDue(_ now: ClockReading, expiryMs: Int64) {
         if let due = markerRetryMs, due <= now.monotonicMs { retryMarkers() }
         expireParked(now)
-        if let due = abortCheckMs, due <= now.monotonicMs {
+        var budget = WorkBudget()
+        if let due = abortCheckMs, due <= now.monotonicMs, abortTimedOut(now, &budget) {
             abortCheckMs = nil
-            abortTimedOut(now)
         }
-        if let due = expiryCheckMs, due <= now.monotonicMs {
+        if let due = expiryCheckMs, due <= now.monotonicMs, forgetExpired(by: expiryMs, &budget) {
             expiryCheckMs = nil
-            forgetExpired(by: expiryMs)
         }
         watchTimeouts(now)
     }
@@ -124,23 +125,35 @@ public final class TransactionMachine: CoordinatorMachine {
         }
     }
 
-    private func abortTimedOut(_ now: ClockReading) {
-        for id in open.sortedByBytes() where !PlantedBug.noTimeout.isPlanted {
-            guard let transaction = transactions[id], transaction.isTimedOut(now.wallMs) else {
-                continue
-            }
+    /// Aborts transactions that have timed out, and returns whether none is left.
+    private func abortTimedOut(_ now: ClockReading, _ budget: inout WorkBudget) -> Bool {
+        guard !PlantedBug.noTimeout.isPlanted else { return true }
+        for id in open.filter({ transactions[$0]?.isTimedOut(now.wallMs) == true }).sortedByBytes()
+        {
+            guard !budget.isSpent else { return false }
+            guard let transaction = transactions[id] else { continue }
             sometimes(.transactionTimedOut)
             fence(id, transaction, for: nil, now)
+            // One that waits for a producer id stays open, and must not keep the check from ending.
+            if !open.contains(id) { budget.spend(WorkBudget.operation) }
         }
+        return true
     }
 
-    /// Writes tombstones for ids that were idle for `transactional.id.expiration.ms`.
-    private func forgetExpired(by expiryMs: Int64) {
-        let expired = transactions.filter {
-            $0.value.state != .ongoing && !$0.value.state.isPrepared
-                && $0.value.lastUpdateMs <= expiryMs - settings.idExpirationMs
-        }.keys.sortedByBytes()
-        writeTombstones(of: expired)
+    /// Writes tombstones for ids that were idle for `transactional.id.expiration.ms`. Returns
+    /// whether all ids have been checked.
+    private func forgetExpired(by expiryMs: Int64, _ budget: inout WorkBudget) -> Bool {
+        var expired: [String] = []
+        while let (id, transaction) = transactions.next(&expirySweep, &budget) {
+            guard transaction.state != .ongoing, !transaction.state.isPrepared,
+                transaction.lastUpdateMs <= expiryMs - settings.idExpirationMs
+            else { continue }
+            expired.append(id.string)
+        }
+        writeTombstones(of: expired.sortedByBytes())
+        guard expirySweep.isFinished else { return false }
+        expirySweep = Sweep()
+        return true
     }
 
     private func writeTombstones(of ids: [String]) {

@@ -49,20 +49,19 @@ extension TransactionMachine {
                         }))))
     }
 
-    /// Responds with the transactions that match `filter`, sorted by id.
+    /// Returns the next transactions of a sweep that match `filter`.
     public func list(
-        _ filter: TransactionFilter,
-        _ respondent: Respondent<[ListTransactionsResponse.TransactionState]>, _ now: ClockReading
-    ) {
-        let found = transactions.filter { filter.admits($0.value, now: now.wallMs) }
-            .sortedByKey()
-        outbox.reply(
-            respondent.reply(
-                .success(
-                    found.map {
-                        .init(
-                            transactionalID: $0.key, producerID: $0.value.producer.id.rawValue,
-                            transactionState: $0.value.state.name)
-                    })))
+        _ filter: TransactionFilter, _ now: ClockReading, _ sweep: inout Sweep,
+        _ budget: inout WorkBudget
+    ) -> [ListTransactionsResponse.TransactionState] {
+        var listed: [ListTransactionsResponse.TransactionState] = []
+        while let (id, transaction) = transactions.next(&sweep, &budget) {
+            guard filter.admits(transaction, now: now.wallMs) else { continue }
+            listed.append(
+                .init(
+                    transactionalID: id.string, producerID: transaction.producer.id.rawValue,
+                    transactionState: transaction.state.name))
+        }
+        return listed
     }
 }

@@ -27,22 +27,45 @@ public struct GroupMetrics: Sendable {
     public var positions: [Position]
 }
 
-extension GroupMachine {
-    /// Returns the metrics of all groups in this shard, sorted by id. Has no side effects.
-    public func measures() -> [GroupMetrics] {
-        groups.sortedByKey().map { name, group in
-            let share = ShareGroupDetails.unwrap(group)
-            return GroupMetrics(
-                groupID: name, state: group.common.stateName, memberCount: group.common.memberCount,
-                isShare: share != nil,
-                positions: share?.transient.positions
-                    ?? offsets.committed.sorted(name).flatMap { topic, partitions in
-                        partitions.map {
-                            .init(
-                                partition: TopicPartition(topic: topic, partition: $0.number),
-                                offset: $0.value.offset)
-                        }
-                    })
+/// The groups of one shard at one moment. It shares the committed offsets with the shard instead of
+/// copying them, and can be read without the shard's lock.
+package struct GroupMetricsSnapshot {
+    /// The groups in no defined order. Only share groups have their positions.
+    fileprivate let groups: [GroupMetrics]
+    fileprivate let committed: GroupPartitionMap<CommittedOffset>
+
+    /// Returns the metrics of all groups, sorted by id.
+    package func measures() -> [GroupMetrics] {
+        groups.sorted { UTF8Key($0.groupID) < UTF8Key($1.groupID) }.map { group in
+            guard !group.isShare else { return group }
+            var group = group
+            group.positions = committed.sorted(group.groupID).flatMap { topic, partitions in
+                partitions.map {
+                    .init(
+                        partition: TopicPartition(topic: topic, partition: $0.number),
+                        offset: $0.value.offset)
+                }
+            }
+            return group
         }
+    }
+}
+
+extension GroupMachine {
+    /// Returns a snapshot for the metrics, without visiting any committed offset.
+    package func metricsSnapshot() -> GroupMetricsSnapshot {
+        GroupMetricsSnapshot(
+            groups: groups.values.map { group in
+                let share = ShareGroupDetails.unwrap(group)
+                return GroupMetrics(
+                    groupID: group.common.groupID, state: group.common.stateName,
+                    memberCount: group.common.memberCount, isShare: share != nil,
+                    positions: share?.transient.positions ?? [])
+            }, committed: offsets.committed)
+    }
+
+    /// Returns the ids of the share groups in this shard, sorted.
+    package func shareGroupIDs() -> [String] {
+        groups.values.compactMap { ShareGroupDetails.unwrap($0)?.groupID }.sortedByBytes()
     }
 }

@@ -4,22 +4,24 @@ import KafkaWire
 
 /// ListGroups (key 16).
 extension GroupMachine {
-    /// Lists this shard's groups that match the state and type filters, ignoring case. An empty
-    /// filter matches every group.
-    public func listGroups(_ request: ListGroupsRequest, _ caller: Caller) {
+    /// Returns the next groups of a sweep that match the state and type filters, ignoring case. An
+    /// empty filter matches every group.
+    public func listGroups(
+        _ request: ListGroupsRequest, _ sweep: inout Sweep, _ budget: inout WorkBudget
+    ) -> [ListGroupsResponse.ListedGroup] {
         let states = Set(request.statesFilter.map { Self.trimmed($0.lowercased()) })
         let types = Set(request.typesFilter.map { $0.lowercased() })
-        let listed = groups.keys.sortedByBytes().compactMap { groups[$0]?.common }.filter { group in
-            (states.isEmpty || states.contains(group.stateName.lowercased()))
-                && (types.isEmpty || types.contains(group.typeName))
-        }
-        let response = ListGroupsResponse(
-            groups: listed.map {
+        var listed: [ListGroupsResponse.ListedGroup] = []
+        while let group = groups.next(&sweep, &budget)?.value.common {
+            guard states.isEmpty || states.contains(group.stateName.lowercased()),
+                types.isEmpty || types.contains(group.typeName)
+            else { continue }
+            listed.append(
                 .init(
-                    groupID: $0.groupID, protocolType: $0.listedProtocolType,
-                    groupState: $0.stateName, groupType: $0.typeName)
-            })
-        reply(to: caller, response) { ListGroupsResponse(errorCode: $0.rawValue) }
+                    groupID: group.groupID, protocolType: group.listedProtocolType,
+                    groupState: group.stateName, groupType: group.typeName))
+        }
+        return listed
     }
 
     private static func trimmed(_ text: String) -> String {

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A group's position in one partition of a linked topic (ADR 66).
@@ -44,7 +45,8 @@ extension GroupMachine {
     /// - Parameter limitMs: omits those committed at or after this time, in ms since 1970.
     package func offsets(in topics: Set<String>, before limitMs: Int64 = .max) -> [CopiedOffset] {
         var found: [CopiedOffset] = []
-        for group in offsets.committed.sortedGroups {
+        let readers = Set(topics.flatMap { offsets.groupsByTopic[UTF8Key($0)] })
+        for group in readers.sorted().map(\.string) {
             for (topic, partitions) in offsets.committed.sorted(group) where topics.contains(topic)
             {
                 for (index, commit) in partitions where commit.commitMs < limitMs {

@@ -44,6 +44,17 @@ struct GroupPartitionMap<Value> {
         }
     }
 
+    /// Sets a value, and returns whether the partition had none.
+    mutating func insert(_ value: Value, _ group: String, _ topic: String, _ partition: Int32)
+        -> Bool
+    {
+        groups[group, default: [:]][topic, default: [:]].updateValue(value, forKey: partition)
+            == nil
+    }
+
+    /// All groups that have values, in no defined order.
+    var groupIDs: [String] { groups.keys }
+
     /// All groups that have values, sorted.
-    var sortedGroups: [String] { groups.keys.sortedByBytes() }
+    var sortedGroups: [String] { groupIDs.sortedByBytes() }
 }

@@ -1,5 +1,5 @@
 import KafkaText
-public import KafkaWire
+import KafkaWire
 
 /// Expiration of committed offsets and unused groups.
 extension GroupMachine {
@@ -14,34 +14,44 @@ extension GroupMachine {
     }
 
     /// Removes offsets whose retention is over, and groups that have neither members nor offsets.
-    /// Share groups never expire.
-    func expireOffsets(_ now: ClockReading, expiryMs: Int64) {
-        // Catch up on topics that were deleted while this shard was not active.
-        removeShareTopics { environment.metadata.topicName(of: $0) == nil }
-        var records: [GroupRecord] = []
-        for name in groups.keys.sortedByBytes() {
-            guard let group = groups[name]?.common, !isShareGroup(name) else { continue }
-            let expired = expiredOffsets(of: group, expiryMs)
-            records += expired.tombstones
-            if expired.isAll, group.isEmpty { records += group.tombstones() }
-            // Write the tombstones in batches of bounded size, because a group may have any number
-            // of offsets.
-            while records.count > Self.batchRecords {
-                write(Array(records.prefix(Self.batchRecords)))
-                records.removeFirst(Self.batchRecords)
+    /// Share groups never expire. The timer stays due until all groups have been checked.
+    func expireOffsets(_ now: ClockReading, expiryMs: Int64, _ budget: inout WorkBudget) {
+        var records: UTF8Dictionary<[GroupRecord]> = [:]
+        while let (id, group) = groups.next(&expirySweep, &budget) {
+            if case .share(let share) = group {
+                // Catch up on topics that were deleted while this shard was not active.
+                removeTopics(from: share) { environment.metadata.topicName(of: $0) == nil }
+                continue
             }
+            let expired = expiredOffsets(of: group.common, expiryMs, &budget)
+            let own = expired.isAll && group.common.isEmpty ? group.common.tombstones() : []
+            let tombstones = expired.tombstones + own
+            if !tombstones.isEmpty { records[id.string] = tombstones }
         }
-        write(records)
+        writeInBatches(Array(records.valuesSortedByKey().joined()))
+        guard expirySweep.isFinished else {
+            return timers.set(GroupTimer(kind: .offsetExpiry), at: now.monotonicMs)
+        }
+        expirySweep = Sweep()
         scheduleOffsetExpiry(now)
     }
 
+    /// Writes tombstones in batches of bounded size, because a group may have any number of
+    /// offsets.
+    func writeInBatches(_ records: [GroupRecord]) {
+        for start in stride(from: 0, to: records.count, by: Self.batchRecords) {
+            write(Array(records[start...].prefix(Self.batchRecords)))
+        }
+    }
+
     private func expiredOffsets(
-        of group: any CoordinatedGroup, _ expiryMs: Int64
+        of group: any CoordinatedGroup, _ expiryMs: Int64, _ budget: inout WorkBudget
     ) -> (tombstones: [GroupRecord], isAll: Bool) {
         let name = group.groupID
         var records: [GroupRecord] = []
         var isAll = !offsets.open.contains(group: name)
         for (topic, partitions) in offsets.committed.sorted(name) {
+            budget.spend(partitions.count)
             let isRead = group.isSubscribed(to: topic)
             for (partition, commit) in partitions {
                 if !isRead, isExpired(commit, group, expiryMs),
@@ -62,11 +72,5 @@ extension GroupMachine {
         guard let start = group.retentionStart(ofCommitAt: commit.commitMs) else { return false }
         if commit.expireMs >= 0 { return expiryMs >= commit.expireMs }
         return expiryMs.saturatingDifference(start) >= settings.offsetsRetentionMs
-    }
-
-    /// Deletes the committed offsets of a deleted topic, and removes it from share groups.
-    public func topicDeleted(_ name: String, _ id: KafkaUUID) {
-        write(offsets.tombstones(ofDeletedTopic: name, id))
-        removeShareTopics { $0 == id }
     }
 }

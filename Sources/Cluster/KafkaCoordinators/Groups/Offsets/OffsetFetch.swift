@@ -73,13 +73,15 @@ extension GroupMachine {
             return result
         }
         let commits = known ? offsets.committed.partitions(group, name) : nil
+        // A coordinator that was not active when a topic was deleted still has its offsets, which
+        // would make a consumer skip records of a new topic with that name.
+        let id = topic.topicID != .zero ? topic.topicID : environment.metadata.topicID(of: name)
         result.partitions = topic.partitionIndexes.map { number in
             if requireStable, offsets.isPending(group, name, number) {
                 return Self.failure(number, .unstableOffsetCommit)
             }
             guard let commit = commits?[number],
-                commit.topicID == topic.topicID || commit.topicID == .zero
-                    || topic.topicID == .zero
+                commit.topicID == id || commit.topicID == .zero || id == nil
             else { return Self.failure(number, .none) }
             return Self.success(number, commit)
         }
@@ -91,11 +93,16 @@ extension GroupMachine {
     ) -> [Topic] {
         offsets.committed.sorted(group).compactMap { name, partitions in
             guard mayDescribe(name) else { return nil }
+            let id = environment.metadata.topicID(of: name)
+            let partitions = partitions.filter {
+                $0.value.topicID == id || $0.value.topicID == .zero || id == nil
+            }
+            guard !partitions.isEmpty else { return nil }
             var result = Topic()
             if version >= 10 {
                 // Omit deleted topics: OffsetFetch version 10 and later identify topics by id,
                 // which a deleted topic does not have.
-                guard let id = environment.metadata.topicID(of: name) else { return nil }
+                guard let id else { return nil }
                 result.topicID = id
             } else {
                 result.name = name

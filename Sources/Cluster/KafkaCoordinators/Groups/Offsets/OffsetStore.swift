@@ -38,6 +38,8 @@ struct CommittedOffset: Equatable {
 /// contains the partition, except for offsets deleted in the meantime.
 struct OffsetStore {
     private(set) var committed = GroupPartitionMap<CommittedOffset>()
+    /// The groups that have committed offsets in each topic.
+    private(set) var groupsByTopic = TopicIndex<UTF8Key, UTF8Key>()
     /// The pending offsets of each producer, until its transaction ends.
     private(set) var pending: [ProducerID: GroupPartitionMap<CommittedOffset>] = [:]
     /// The producers whose open transactions include an offset for each partition.
@@ -59,19 +61,28 @@ struct OffsetStore {
         guard let value else { return remove(key.group, key.topic, key.partition) }
         let commit = CommittedOffset(value, at: offset)
         switch writer {
-        case .coordinator:
-            committed[key.group, key.topic, key.partition] = commit
+        case .coordinator: store(commit, key.group, key.topic, key.partition)
         case .producer where PlantedBug.earlyOffsets.isPlanted:
-            committed[key.group, key.topic, key.partition] = commit
+            store(commit, key.group, key.topic, key.partition)
         case .producer(let id, _):
             pending[id, default: GroupPartitionMap()][key.group, key.topic, key.partition] = commit
             open.update(key.group, key.topic, key.partition, initial: []) { $0.insert(id) }
         }
     }
 
+    private mutating func store(
+        _ commit: CommittedOffset, _ group: String, _ topic: String, _ partition: Int32
+    ) {
+        guard committed.insert(commit, group, topic, partition) else { return }
+        groupsByTopic.insert(UTF8Key(group), in: UTF8Key(topic))
+    }
+
     /// Removes a partition's committed offset and its pending transactional offsets.
     private mutating func remove(_ group: String, _ topic: String, _ partition: Int32) {
         committed[group, topic, partition] = nil
+        if committed.partitions(group, topic) == nil {
+            groupsByTopic.remove(UTF8Key(group), from: UTF8Key(topic))
+        }
         if !committed.contains(group: group) { transactionalGroups.remove(group) }
         for producer in open[group, topic, partition] ?? [] {
             pending[producer]?[group, topic, partition] = nil
@@ -93,7 +104,7 @@ struct OffsetStore {
                     if isCommit, !PlantedBug.droppedOffsets.isPlanted,
                         current.map({ $0 < commit.recordOffset }) ?? true
                     {
-                        committed[group, topic, partition] = commit
+                        store(commit, group, topic, partition)
                     }
                 }
             }
@@ -127,30 +138,24 @@ struct OffsetStore {
         return records
     }
 
-    /// Returns the tombstones for all offsets of a deleted topic.
+    /// Returns the groups that have committed or pending offsets in a topic.
+    func groups(in topic: String) -> Set<UTF8Key> {
+        let pendingGroups = open.groupIDs.filter { open.partitions($0, topic) != nil }
+        return groupsByTopic[UTF8Key(topic)].union(pendingGroups.map { UTF8Key($0) })
+    }
+
+    /// Returns the tombstones for a group's offsets in a deleted topic.
     ///
     /// Offsets of another topic id with the same name are kept.
-    func tombstones(ofDeletedTopic name: String, _ id: KafkaUUID) -> [GroupRecord] {
-        func isSelected(_ commit: CommittedOffset) -> Bool {
-            commit.topicID == .zero || commit.topicID == id
+    func tombstones(of group: String, inDeletedTopic name: String, _ id: KafkaUUID) -> [GroupRecord]
+    {
+        var commits = Array(committed.partitions(group, name) ?? [:])
+        for producer in Set((open.partitions(group, name) ?? [:]).values.joined()) {
+            commits += pending[producer]?.partitions(group, name) ?? [:]
         }
-        var keys = Set<OffsetCommitKeyParts>()
-        for map in [committed] + pending.values {
-            for group in map.sortedGroups {
-                for (partition, commit) in map.partitions(group, name) ?? [:]
-                where isSelected(commit) {
-                    keys.insert(OffsetCommitKeyParts(group: UTF8Key(group), partition: partition))
-                }
-            }
-        }
-        return keys.sorted().map { .tombstone($0.group.string, name, $0.partition) }
+        let selected = commits.filter { $0.value.topicID == .zero || $0.value.topicID == id }
+        return Set(selected.map(\.key)).sorted().map { .tombstone(group, name, $0) }
     }
-}
-
-private struct OffsetCommitKeyParts: Hashable, Comparable {
-    var group: UTF8Key
-    var partition: Int32
-    static func < (a: Self, b: Self) -> Bool { (a.group, a.partition) < (b.group, b.partition) }
 }
 
 extension GroupRecord {

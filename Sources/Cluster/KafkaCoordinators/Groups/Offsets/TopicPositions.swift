@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// A group's committed offset or start offset in one partition of a topic. It is pending if an open
@@ -9,9 +10,11 @@ package typealias TopicPosition = (
 extension GroupMachine {
     /// Returns the offsets that the deletion of a topic would remove, in a deterministic order.
     package func positions(in topic: String, _ id: KafkaUUID) -> [TopicPosition] {
-        offsets.committed.positions(in: topic, id, isPending: false)
-            + offsets.pending.sorted { $0.key < $1.key }
-            .flatMap { $0.value.positions(in: topic, id, isPending: true) }
+        let readers = offsets.groupsByTopic[UTF8Key(topic)].sorted().map(\.string)
+        return offsets.committed.positions(of: readers, in: topic, id, isPending: false)
+            + offsets.pending.sorted { $0.key < $1.key }.flatMap {
+                $0.value.positions(of: $0.value.sortedGroups, in: topic, id, isPending: true)
+            }
     }
 
     /// Returns one group's committed offsets in a topic, by partition.
@@ -22,11 +25,13 @@ extension GroupMachine {
 }
 
 extension GroupPartitionMap<CommittedOffset> {
-    fileprivate func positions(in topic: String, _ id: KafkaUUID, isPending: Bool)
+    fileprivate func positions(
+        of groups: [String], in topic: String, _ id: KafkaUUID, isPending: Bool
+    )
         -> [TopicPosition]
     {
         var found: [TopicPosition] = []
-        for group in sortedGroups {
+        for group in groups {
             let commits = partitions(group, topic) ?? [:]
             for (partition, commit) in commits.sorted(by: { $0.key < $1.key })
             where commit.offset >= 0 && (commit.topicID == .zero || commit.topicID == id) {
@@ -40,8 +45,9 @@ extension GroupPartitionMap<CommittedOffset> {
 extension ShareMachine {
     /// Returns the start offsets of the share groups in a topic, in a deterministic order.
     package func positions(in id: KafkaUUID) -> [TopicPosition] {
-        states.filter { $0.key.topicID == id && $0.value.state.startOffset >= 0 }
-            .sorted { $0.key < $1.key }
-            .map { ($0.key.groupID, $0.key.partition, $0.value.state.startOffset, "", false) }
+        keysByTopic[id].sorted().compactMap { key in
+            guard let start = states[key]?.state.startOffset, start >= 0 else { return nil }
+            return (key.groupID, key.partition, start, "", false)
+        }
     }
 }

@@ -173,13 +173,24 @@ extension GroupMachine {
         }
     }
 
-    /// Removes deleted topics from all share groups. The share coordinators delete their state.
-    func removeShareTopics(where isDeleted: (KafkaUUID) -> Bool) {
-        let shareGroups = groups.values.compactMap(ShareGroupDetails.unwrap)
-        for group in shareGroups.sorted(by: { UTF8Key($0.groupID) < UTF8Key($1.groupID) }) {
-            update(group) { topics in
-                for id in topics.ids where isDeleted(id) { topics.remove(id) }
-            }
+    /// Removes deleted topics from a group. The share coordinators delete their state.
+    func removeTopics(from group: ShareGroup, where isDeleted: (KafkaUUID) -> Bool) {
+        update(group) { topics in
+            for id in topics.ids where isDeleted(id) { topics.remove(id) }
         }
+    }
+
+    /// Applies a record of a share group, and keeps `shareGroupsByTopic` current.
+    func replayShare(_ record: GroupRecord) {
+        let groupID: String
+        switch record {
+        case .sharePartitions(let key, _): groupID = key.groupID
+        case .shareGroup(let key, nil): groupID = key.groupID
+        default: return replay(record, of: ShareGroupDetails.self)
+        }
+        func topics() -> [KafkaUUID] { shareGroup(groupID)?.state.details.topics.ids ?? [] }
+        for id in topics() { shareGroupsByTopic.remove(UTF8Key(groupID), from: id) }
+        replay(record, of: ShareGroupDetails.self)
+        for id in topics() { shareGroupsByTopic.insert(UTF8Key(groupID), in: id) }
     }
 }

@@ -21,6 +21,8 @@ public struct TopicMatcher {
     private var states: [State] = []
     /// The transition table, indexed by state and character.
     private var steps: [Int32] = []
+    /// Whether a name that ends in a state matches, for the states in which one has ended.
+    private var verdicts: [Int32: Bool] = [:]
 
     init(_ program: PatternProgram) { self.program = program }
 
@@ -33,9 +35,12 @@ public struct TopicMatcher {
             state = steps[slot] == Self.unknown ? learn(state, byte) : steps[slot]
             if states[Int(state)].places.isEmpty { return false }
         }
-        return closure(states[Int(state)], next: nil).contains {
+        if let verdict = verdicts[state] { return verdict }
+        let verdict = closure(states[Int(state)], next: nil).contains {
             if case .match = program.instructions[$0] { true } else { false }
         }
+        verdicts[state] = verdict
+        return verdict
     }
 
     private mutating func learn(_ number: Int32, _ byte: UInt8) -> Int32 {
@@ -60,6 +65,7 @@ public struct TopicMatcher {
             numbers.removeAll()
             states.removeAll()
             steps.removeAll()
+            verdicts.removeAll()
         }
         let number = Int32(states.count)
         numbers[state] = number
