@@ -54,6 +54,8 @@ public struct LogConfig: Sendable, Equatable {
     /// `producer.id.expiration.ms` (a broker config): the idle time after which a producer's state
     /// expires.
     public var producerIDExpirationMs: Int64 = 86_400_000
+    /// The maximum number of producers whose snapshot is written under the log's lock.
+    var maxInlineSnapshotProducers = 1024
     /// The maximum size of one batch's records when the broker decompresses them.
     public var maxDecompressedBatchBytes = 64 << 20
     /// How the log uses a remote store; `nil` if it is local only.

@@ -9,11 +9,12 @@ public final class FlushTicket: Sendable {
     let generation: Int
     private let log: LogIdentity
     /// The offsets of the rolled segments and the snapshots that this flush syncs.
-    let segments: [Offset]
-    let snapshots: [Offset]
+    let segments: Set<Offset>
+    let snapshots: Set<Offset>
     /// The log's count of directory entry changes when the ticket was created.
     let nameCount: Int
     let files: [any StorageFile]
+    let snapshotWrites: [SnapshotWrite]
     let epochs: (path: String, text: String)?
     let start: RemoteStartFile.Change?
     let manifest: (directory: String, contents: LogManifest)?
@@ -25,7 +26,8 @@ public final class FlushTicket: Sendable {
 
     init(
         endOffset: Offset, appendedBytes: Int, of log: LogIdentity, files: [any StorageFile],
-        unsynced: UnsyncedFiles, snapshots: [Offset], epochs: (path: String, text: String)?,
+        unsynced: UnsyncedFiles, snapshots: Set<Offset>, snapshotWrites: [SnapshotWrite],
+        epochs: (path: String, text: String)?,
         start: RemoteStartFile.Change?, manifest: (directory: String, contents: LogManifest)?,
         directories: [String], fileSystem: any FileSystem, failure: FileError? = nil
     ) {
@@ -34,10 +36,11 @@ public final class FlushTicket: Sendable {
         self.endOffset = endOffset
         self.appendedBytes = appendedBytes
         generation = unsynced.generation
-        segments = unsynced.segments.map(\.baseOffset)
+        segments = Set(unsynced.segments.lazy.map(\.baseOffset))
         self.snapshots = snapshots
         nameCount = unsynced.nameCount
         self.files = files
+        self.snapshotWrites = snapshotWrites
         self.epochs = epochs
         self.start = start
         self.manifest = manifest
@@ -71,6 +74,7 @@ public final class FlushTicket: Sendable {
         if let failure { throw failure }
         if PlantedBug.unsyncedAck.isPlanted { return }
         for file in files { try file.sync() }
+        for write in snapshotWrites { try write.run() }
         if let manifest { try manifest.contents.write(in: manifest.directory, fileSystem) }
         try start?.apply(fileSystem)
         if let epochs { try fileSystem.replaceFile(epochs.path, with: Array(epochs.text.utf8)) }
@@ -102,21 +106,23 @@ extension PartitionLog {
                 && !unsynced.names && !unsynced.directory && !tier.isStartUnsynced
                 && !manifest.isUnsynced
         if isClean && failure == nil { return nil }
-        if let failure { return ticket([], failure) }
+        if let failure { return ticket([], [], failure) }
         do throws(FileError) {
-            return ticket(try filesToSync(), nil)
+            return ticket(try filesToSync(), try snapshotWrites(), nil)
         } catch {
             markFailed(error)
-            return ticket([], error)
+            return ticket([], [], error)
         }
     }
 
-    private func ticket(_ files: [any StorageFile], _ failure: FileError?) -> FlushTicket {
+    private func ticket(
+        _ files: [any StorageFile], _ writes: [SnapshotWrite], _ failure: FileError?
+    ) -> FlushTicket {
         let start =
             tier.isStartUnsynced ? tier.beginStartChange(to: startToStore, in: directory) : nil
         return FlushTicket(
             endOffset: logEndOffset, appendedBytes: appendedBytes, of: identity, files: files,
-            unsynced: unsynced, snapshots: snapshots.unsynced,
+            unsynced: unsynced, snapshots: snapshots.unsynced, snapshotWrites: writes,
             epochs: epochs.isUnsynced ? (epochPath, epochs.cache.text) : nil, start: start,
             manifest: manifest.isUnsynced ? (directory, currentManifest) : nil,
             directories: directoriesToSync, fileSystem: fileSystem, failure: failure)
@@ -136,7 +142,7 @@ extension PartitionLog {
             segment.closeFiles()
             try syncIfAtLimit(&files)
         }
-        for offset in snapshots.unsynced {
+        for offset in snapshots.unsynced.sorted() where snapshots.deferred[offset] == nil {
             try syncIfAtLimit(&files)
             files.append(try fileSystem.open(SnapshotFiles.path(offset, in: directory), .create))
         }
@@ -146,6 +152,18 @@ extension PartitionLog {
             files.append(try active.loadedIndexes().offset.file.finish())
         }
         return files
+    }
+
+    /// Opens the files of the deferred snapshots. Those beyond the limit of open files for one
+    /// operation are written now, under the log's lock.
+    private func snapshotWrites() throws(FileError) -> [SnapshotWrite] {
+        var writes: [SnapshotWrite] = []
+        for (offset, states) in snapshots.deferred.sorted(by: { $0.key < $1.key }) {
+            let file = try fileSystem.open(SnapshotFiles.path(offset, in: directory), .create)
+            writes.append(SnapshotWrite(states: states, file: file))
+            if writes.count > fileSystem.maxOpenFilesPerOperation { try writes.removeFirst().run() }
+        }
+        return writes
     }
 
     /// Syncs and releases `files` now, under the log's lock, if they have reached the limit of open

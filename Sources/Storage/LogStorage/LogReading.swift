@@ -142,14 +142,20 @@ extension PartitionLog {
     ) throws(LogError) -> [AbortedTransaction] {
         try reading { () throws(FileError) in
             var found: [AbortedTransaction] = []
-            for index in segmentIndex(of: from)..<segments.count {
-                let transactions = try segments[index].transactionIndex()
+            /// Returns whether no later segment can add to the result.
+            func collect(_ segment: LogSegment) throws(FileError) -> Bool {
+                let transactions = try segment.transactionIndex()
                 for entry in try transactions.count(below: from)..<transactions.count {
                     let aborted = try transactions.entry(entry)
                     if aborted.firstOffset < upTo { found.append(aborted) }
-                    if aborted.lastStableOffset >= upTo { return found }
+                    if aborted.lastStableOffset >= upTo { return true }
                 }
+                return false
             }
+            for index in segments.closedWithAborts(from: segmentIndex(of: from)) {
+                if try collect(segments[index]) { return found }
+            }
+            _ = try collect(active)
             return found
         }
     }

@@ -50,10 +50,17 @@ public final class PartitionLog {
     var segments: SegmentList {
         didSet {
             shareAccess()
+            access.timestamps = TimestampSummary()
             offsets.segmentsChanged(first: segments[0].baseOffset)
         }
     }
-    var producers: ProducerTable
+    var producers: ProducerTable { didSet { producerTally?.update(to: producerCount) } }
+    /// Receives the number of producers whenever it changes.
+    package var producerTally: ProducerTally? {
+        didSet { producerTally?.update(to: producerCount) }
+    }
+    /// The number of producers that the log has state for.
+    package var producerCount: Int { producers.producers.count }
     var snapshots: SnapshotFiles
     var epochs: LogEpochs
     var manifest: ManifestState
@@ -107,7 +114,7 @@ public final class PartitionLog {
     /// batches.
     public var latestEpoch: LeaderEpoch { epochs.cache.latest }
     /// The total size of all `.log` files.
-    public var sizeInBytes: Int { segments.reduce(0) { $0 + $1.size } }
+    public var sizeInBytes: Int { segments.bytes(from: 0) }
     public var segmentCount: Int { segments.count }
     /// The base offset of the active segment.
     public var activeSegmentBaseOffset: Offset { active.baseOffset }
@@ -136,13 +143,28 @@ public final class PartitionLog {
     }
 
     /// Returns the state of the log's idempotent and transactional producers, sorted by ID.
+    /// This copies every state; `producerStates` does not.
     public func activeProducers() -> [ProducerState] { producers.sorted }
     public func producer(_ id: ProducerID) -> ProducerState? { producers[id] }
+    /// The same states as an immutable value, obtained in constant time, which needs no lock.
+    package var producerStates: ProducerStates { producers.producers }
+
+    /// Returns the producers that have an open transaction, sorted by ID.
+    package func producersInTransaction() -> [ProducerState] {
+        producers.open.map(\.producerID).sorted().compactMap { producers[$0] }
+    }
 
     /// Removes the producers that have been idle for `producer.id.expiration.ms`.
     public func expireProducers(now: Int64) {
+        var next: ProducerID? = ProducerID(.min)
+        while let start = next { next = expireProducers(now: now, from: start) }
+    }
+
+    /// Does the same for a bounded number of producers from `start`. Returns the ID at which the
+    /// next call continues, or `nil` if none are left. The log may change between the calls.
+    package func expireProducers(now: Int64, from start: ProducerID) -> ProducerID? {
         advanceTime(to: now)
-        producers.expire(now: now, after: config.producerIDExpirationMs)
+        return producers.expire(now: now, after: config.producerIDExpirationMs, from: start)
     }
 
     /// Advances the log's time, unless it is already later than `time`.

@@ -25,22 +25,27 @@ extension PartitionLog {
         forTimestamp timestamp: Int64, upTo end: Offset
     ) throws(LogError) -> TimestampedOffset? {
         try reading { () throws(FileError) in
-            for (index, segment) in segments.enumerated() {
+            for index in access.timestamps.firstCandidate(for: timestamp)..<segments.count {
+                let segment = segments[index]
                 let order = order(ofSegment: index)
-                guard order.end > logStartOffset else { continue }
-                guard try segment.maxTimestamp().timestamp >= timestamp else {
-                    // The result may be among missing records, unless later ones are too early.
-                    if try lacksRecords(afterSegment: index),
-                        try segments[index + 1].firstTimestamp() ?? .max >= timestamp
-                    {
-                        throw order.missingRecords(after: segment.path(.log))
+                var ceiling = Int64.min
+                if order.end > logStartOffset {
+                    ceiling = try segment.maxTimestamp().timestamp
+                    if ceiling >= timestamp {
+                        let near = try segment.loadedIndexes().time.entry(atOrBelow: timestamp)
+                        let found = try record(in: segment, from: near.offset, notBefore: timestamp)
+                        if let found { return found.offset < end ? found : nil }
+                        // Missing records were not ruled out for a later time.
+                        if try lacksRecords(afterSegment: index) { ceiling = .max }
+                    } else if try lacksRecords(afterSegment: index) {
+                        // The result may be among missing records, unless later ones are too early.
+                        ceiling = max(ceiling, try segments[index + 1].firstTimestamp() ?? .max)
+                        if ceiling >= timestamp {
+                            throw order.missingRecords(after: segment.path(.log))
+                        }
                     }
-                    continue
                 }
-                let near = try segment.loadedIndexes().time.entry(atOrBelow: timestamp).offset
-                guard let found = try record(in: segment, from: near, notBefore: timestamp)
-                else { continue }
-                return found.offset < end ? found : nil
+                if segment !== active { access.timestamps.passed(index, ceiling: ceiling) }
             }
             return nil
         }
@@ -50,14 +55,17 @@ extension PartitionLog {
     /// or `nil` if the log is empty.
     public func maxTimestampOffset() throws(LogError) -> TimestampedOffset? {
         try reading { () throws(FileError) in
-            var largest: (segment: LogSegment, timestamp: Int64)?
-            for segment in segments {
-                let timestamp = try segment.maxTimestamp().timestamp
-                if largest == nil || timestamp > largest?.timestamp ?? -1 {
-                    largest = (segment, timestamp)
-                }
+            var timestamp = try active.maxTimestamp().timestamp
+            while case let index = access.timestamps.comparedCount, index < segments.count - 1 {
+                let largest = try segments[index].maxTimestamp().timestamp
+                // Rebuilding a corrupt index resets the summary.
+                if access.timestamps.comparedCount == index { access.timestamps.compare(largest) }
             }
-            guard let (segment, timestamp) = largest else { return nil }
+            var segment = active
+            if let closed = access.timestamps.largest, closed.timestamp >= timestamp {
+                segment = segments[closed.index]
+                timestamp = closed.timestamp
+            }
             let near = try segment.loadedIndexes().time.entry(
                 atOrBelow: timestamp.saturatingDifference(1)
             ).offset

@@ -40,7 +40,8 @@ struct UnsyncedFiles {
 
     /// Records that segments were renamed for deletion.
     mutating func remove(_ obsolete: [LogSegment]) {
-        segments.removeAll { segment in obsolete.contains { $0 === segment } }
+        let removed = Set(obsolete.map(ObjectIdentifier.init))
+        segments.removeAll { removed.contains(ObjectIdentifier($0)) }
         namesChanged()
     }
 
@@ -51,7 +52,8 @@ struct UnsyncedFiles {
     mutating func truncated(keeping kept: SegmentList) {
         startGeneration()
         namesChanged()
-        segments.removeAll { segment in !kept.dropLast().contains { $0 === segment } }
+        let closed = Set(kept.dropLast().map(ObjectIdentifier.init))
+        segments.removeAll { !closed.contains(ObjectIdentifier($0)) }
     }
 
     /// Clears the changes that a successful flush has synced.

@@ -14,14 +14,28 @@ import Testing
 
     private func cleaner(
         now: Int64 = now, highWatermark: Int64 = 1000,
-        last: [ProducerID: BatchCleaner.LastRecord] = [:], aborted: [AbortedTransaction] = []
+        last: ProducerStates = ProducerStates(), aborted: [AbortedTransaction] = []
     ) -> BatchCleaner {
         var cleaner = BatchCleaner(
             rules: .init(
                 now: now, deleteRetentionMs: Self.deleteRetentionMs, decompressionLimit: 1 << 20,
-                highWatermark: Offset(highWatermark), lastRecords: last))
+                highWatermark: Offset(highWatermark), producers: last))
         cleaner.transactions.add(aborted)
         return cleaner
+    }
+
+    /// Returns a table with producer 7, which is known only from a marker unless it has an offset.
+    private func active(epoch: Int16, lastOffset: Int64? = nil) -> ProducerStates {
+        var state = ProducerState(producerID: ProducerID(7))
+        state.adopt(epoch: epoch)
+        if let lastOffset {
+            let batch = ProducerBatch(
+                lastSequence: 0, lastOffset: Offset(lastOffset), offsetDelta: 0, timestamp: 0)
+            state.add(batch, epoch: epoch)
+        }
+        var states = ProducerStates()
+        states.store(state)
+        return states
     }
 
     /// Returns a map of each key's last offset that covers the log up to `end`.
@@ -126,7 +140,7 @@ import Testing
         var others = cleaner()
         #expect(try clean(bytes, &others, newer) == nil)
         var last = cleaner(
-            last: [ProducerID(7): .init(lastDataOffset: Offset(11), producerEpoch: 0)])
+            last: active(epoch: 0, lastOffset: 11))
         let left = try header(try clean(bytes, &last, newer))
         #expect(left.recordCount == 0 && left.lastOffset == Offset(11) && left.baseSequence == 0)
         var atEnd = cleaner(highWatermark: 12)
@@ -209,7 +223,7 @@ import Testing
         let marked = try #require(try clean(end, &first, map([:])))
         var after = cleaner(
             now: Self.now + Self.deleteRetentionMs,
-            last: [ProducerID(7): .init(lastDataOffset: nil, producerEpoch: 2)])
+            last: active(epoch: 2))
         let left = try header(try clean(marked, &after, map([:])))
         #expect(left.recordCount == 0 && left.isControl && left.producerEpoch == 2)
     }
@@ -227,7 +241,7 @@ import Testing
     @Test func removesEmptyMarkerAfterDeleteHorizon() throws {
         var first = cleaner()
         let marked = try #require(try clean(try marker(at: 12, commit: true), &first, map([:])))
-        let last = [ProducerID(7): BatchCleaner.LastRecord(lastDataOffset: nil, producerEpoch: 2)]
+        let last = active(epoch: 2)
         let later = Self.now + Self.deleteRetentionMs
         var second = cleaner(now: later, last: last)
         let emptied = try #require(try clean(marked, &second, map([:])))
@@ -255,7 +269,7 @@ import Testing
         var cleaner = BatchCleaner(
             rules: .init(
                 now: 0, deleteRetentionMs: 0, decompressionLimit: 100, highWatermark: Offset(1000),
-                lastRecords: [:]))
+                producers: ProducerStates()))
         let value = String(repeating: "x", count: 10_000)
         let bytes = try batch(at: 0, [.init("a", value)], compression: .zstd)
         #expect(throws: BatchError.self) { try clean(bytes, &cleaner, map(["a": 0])) }

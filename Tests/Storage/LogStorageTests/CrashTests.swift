@@ -12,6 +12,18 @@ import Testing
         var testDescription: String { rawValue }
     }
 
+    var maxInlineSnapshotProducers = LogConfig().maxInlineSnapshotProducers
+
+    @Test(arguments: [
+        (Script.roll, true), (.transactions, false), (.truncate, false), (.delete, true),
+        (.restart, false),
+    ])
+    func recoversWithDeferredSnapshots(_ script: Script, journaled: Bool) throws {
+        var deferring = self
+        deferring.maxInlineSnapshotProducers = 0
+        try deferring.recoversFromCrashAtAnyCall(script, journaled: journaled)
+    }
+
     @Test(arguments: Script.allCases, [false, true])
     func recoversFromCrashAtAnyCall(_ script: Script, journaled: Bool) throws {
         var tally = PowerCutTally()
@@ -101,6 +113,7 @@ import Testing
         let files = try TestLog.fileSystem()
         var config = TestLog.config
         script.configure(&config)
+        config.maxInlineSnapshotProducers = maxInlineSnapshotProducers
         let workload = try CrashWorkload(files, config, journaled: journaled)
         try workload.flush()
         files.fail(.init(after: count, isPermanent: true, partialBytes: .max))
@@ -110,6 +123,9 @@ import Testing
         } catch let error as FileError {
             fault = error
         } catch LogError.io(let error), AppendError.io(let error), CleanerError.io(let error) {
+            fault = error
+        } catch LogError.failed(let error) where error.path.hasSuffix(".snapshot") {
+            // A flush that cannot create a deferred snapshot's file fails the log before it runs.
             fault = error
         }
         files.fail(nil)

@@ -8,6 +8,8 @@ struct ProducerStaging {
     /// producer; others go into `rest`.
     private var first: ProducerState?
     private var rest: [ProducerState] = []
+    /// The index of each producer in `rest`. A follower's append can have thousands.
+    private var indexes: [ProducerID: Int] = [:]
     private var completed: [CompletedTransaction] = []
     /// Producers whose verification has ended, with the epoch of the marker that ended it, if any.
     private var ended: [(ProducerID, markerEpoch: Int16?)] = []
@@ -17,15 +19,16 @@ struct ProducerStaging {
 
     private func staged(_ id: ProducerID) -> ProducerState? {
         if let first, first.producerID == id { return first }
-        return rest.first { $0.producerID == id }
+        return indexes[id].map { rest[$0] }
     }
 
     private mutating func stage(_ state: ProducerState) {
         if first == nil || first?.producerID == state.producerID {
             first = state
-        } else if let index = rest.firstIndex(where: { $0.producerID == state.producerID }) {
+        } else if let index = indexes[state.producerID] {
             rest[index] = state
         } else {
+            indexes[state.producerID] = rest.count
             rest.append(state)
         }
     }

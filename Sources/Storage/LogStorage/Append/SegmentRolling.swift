@@ -71,10 +71,17 @@ extension PartitionLog {
         }
     }
 
-    /// Writes a snapshot of the producer state at `offset`, without syncing it.
+    /// Writes a snapshot of the producer state at `offset`, without syncing it. The next flush
+    /// writes a large one, because appends wait for this call.
     func writeSnapshot(at offset: Offset) throws(FileError) {
         guard offset > snapshots.offsets.last ?? logStartOffset else { return }
-        try writeSnapshot(ProducerSnapshot.encode(producers.sorted), at: offset)
+        let states = producerStates
+        guard states.count > config.maxInlineSnapshotProducers else {
+            return try writeSnapshot(
+                ProducerSnapshot.encode(states, count: states.count), at: offset)
+        }
+        snapshots.deferWrite(of: states, at: offset)
+        unsynced.namesChanged()
     }
 
     func writeSnapshot(_ bytes: [UInt8], at offset: Offset) throws(FileError) {

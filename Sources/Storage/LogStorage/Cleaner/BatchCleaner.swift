@@ -6,14 +6,6 @@ import KafkaWire
 /// Offsets never change. A batch that loses records keeps its first and last offset, and therefore
 /// its producer's sequence numbers.
 struct BatchCleaner {
-    /// The last record of an active producer, whose batch compaction must retain to preserve the
-    /// producer's epoch and sequence number.
-    struct LastRecord: Sendable, Equatable {
-        /// The offset of the producer's last data record; `nil` if it is known only from a marker.
-        var lastDataOffset: Offset?
-        var producerEpoch: Int16
-    }
-
     /// Parameters that are constant for a whole cleaning pass.
     struct Rules: Sendable {
         /// Milliseconds since the epoch.
@@ -24,7 +16,7 @@ struct BatchCleaner {
         var decompressionLimit: Int
         var highWatermark: Offset
         /// The active producers. The last batch of each is retained even if it becomes empty.
-        var lastRecords: [ProducerID: LastRecord]
+        var producers: ProducerStates
         /// The time by which delete horizons have passed, if `now` is not trusted for that. New
         /// horizons count from `now`, which is later.
         var expiryMs: Int64?
@@ -119,10 +111,10 @@ struct BatchCleaner {
     /// last sequence or epoch, or ends at the high watermark.
     private func isNeededEmpty(_ header: RecordBatchHeader) -> Bool {
         if header.nextOffset == rules.highWatermark { return true }
-        guard header.hasProducerID, let last = rules.lastRecords[header.producerID] else {
+        guard header.hasProducerID, let last = rules.producers[header.producerID] else {
             return false
         }
-        if let offset = last.lastDataOffset { return header.lastOffset == offset }
+        if let offset = last.lastBatch?.lastOffset { return header.lastOffset == offset }
         return header.isControl && header.producerEpoch == last.producerEpoch
     }
 

@@ -17,7 +17,7 @@ public struct CleanerInput: Sendable {
     let segments: [CleanerSegment]
     /// The remaining segments, which end with the active one. Only their markers are read.
     let laterSegments: [CleanerSegment]
-    let lastRecords: [ProducerID: BatchCleaner.LastRecord]
+    let producers: ProducerStates
     let highWatermark: Offset
     let range: CleanableRange
 

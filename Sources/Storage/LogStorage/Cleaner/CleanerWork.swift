@@ -75,7 +75,7 @@ public final class CleanerWork {
             rules: BatchCleaner.Rules(
                 now: now, deleteRetentionMs: input.config.deleteRetentionMs,
                 decompressionLimit: input.config.maxDecompressedBatchBytes,
-                highWatermark: input.highWatermark, lastRecords: input.lastRecords,
+                highWatermark: input.highWatermark, producers: input.producers,
                 expiryMs: expiryMs,
                 unmapped: min(input.logStartOffset, firstDirty)..<firstDirty))
         result = CleaningResult(endOffset: firstDirty)

@@ -48,18 +48,12 @@ extension PartitionLog {
             CleanerSegment(baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
         }
         let closed = all.dropLast().prefix { $0.baseOffset < range.firstUncleanableOffset }
-        var lastRecords: [ProducerID: BatchCleaner.LastRecord] = [:]
-        for producer in activeProducers() {
-            lastRecords[producer.producerID] = BatchCleaner.LastRecord(
-                lastDataOffset: producer.lastBatch?.lastOffset,
-                producerEpoch: producer.producerEpoch)
-        }
         return CleanerInput(
             directory: directory, fileSystem: fileSystem, config: config,
             generation: unsynced.generation, repairCount: damage.repairCount, gapLimit: gapLimit,
             gaps: manifest.gaps, logStartOffset: logStartOffset, logEndOffset: logEndOffset,
             flushedOffset: flushedOffset, segments: Array(closed),
-            laterSegments: Array(all[closed.count...]), lastRecords: lastRecords,
+            laterSegments: Array(all[closed.count...]), producers: producerStates,
             highWatermark: highWatermark, range: range)
     }
 

@@ -39,7 +39,7 @@ package struct LeaderEpochCache: Equatable, Sendable {
     /// Removes the epochs that start at or after `offset`. Returns whether anything changed.
     @discardableResult
     mutating func truncate(fromEnd offset: Offset) -> Bool {
-        let kept = entries.prefix { $0.startOffset < offset }.count
+        let kept = entries.partitionPoint { $0.startOffset < offset }
         guard kept < entries.count else { return false }
         entries.removeLast(entries.count - kept)
         return true
@@ -49,13 +49,10 @@ package struct LeaderEpochCache: Equatable, Sendable {
     /// remaining epoch to `offset`. Returns whether anything changed.
     @discardableResult
     mutating func truncate(fromStart offset: Offset) -> Bool {
-        guard let index = entries.lastIndex(where: { $0.startOffset <= offset }) else {
-            return false
-        }
-        let before = entries
+        guard let index = index(of: offset), entries[0].startOffset < offset else { return false }
         entries.removeFirst(index)
         entries[0].startOffset = offset
-        return entries != before
+        return true
     }
 
     mutating func removeAll() { entries.removeAll() }
@@ -63,16 +60,21 @@ package struct LeaderEpochCache: Equatable, Sendable {
     /// Returns the epoch of the record at `offset`, or `.none` if the offset precedes all known
     /// epochs.
     package func epoch(of offset: Offset) -> LeaderEpoch {
-        entries.last { $0.startOffset <= offset }?.epoch ?? .none
+        index(of: offset).map { entries[$0].epoch } ?? .none
+    }
+
+    /// Returns the index of the last epoch that starts at or before `offset`.
+    private func index(of offset: Offset) -> Int? {
+        let count = entries.partitionPoint { $0.startOffset <= offset }
+        return count > 0 ? count - 1 : nil
     }
 
     /// Returns the largest epoch not above `preferred` and its end offset, or (-1, -1) if unknown.
     func endOffset(for preferred: LeaderEpoch, logEnd: Offset) -> (LeaderEpoch, Offset) {
         guard preferred != .none else { return (.none, Offset(-1)) }
         if preferred == latest { return (preferred, logEnd) }
-        guard let next = entries.firstIndex(where: { $0.epoch > preferred }) else {
-            return (.none, Offset(-1))
-        }
+        let next = entries.partitionPoint { $0.epoch <= preferred }
+        guard next < entries.count else { return (.none, Offset(-1)) }
         // An epoch older than the log's first epoch ends where that first epoch starts.
         if next == 0 { return (preferred, entries[0].startOffset) }
         return (entries[next - 1].epoch, entries[next].startOffset)

@@ -108,8 +108,8 @@ extension PartitionLog {
         else { return nil }
         let bytes = appendedBytes - durable
         var position = -bytes
-        for index in segments.indices.reversed()
-        where segments[index].baseOffset >= scope.firstSegment {
+        for index in segments.indices.reversed() {
+            guard segments[index].baseOffset >= scope.firstSegment else { break }
             position += segments[index].size
             if position >= 0 { return (bytes, segments.count - index, position) }
         }

@@ -8,6 +8,8 @@ struct ProducerReplay {
     let fileSystem: any FileSystem
     let expirationMs: Int64
     let now: Int64
+    /// The snapshots whose files may not be written yet.
+    private var deferred: [Offset: ProducerStates] = [:]
 
     init(loader: SegmentLoader) {
         directory = loader.directory
@@ -21,6 +23,7 @@ struct ProducerReplay {
         fileSystem = log.fileSystem
         expirationMs = log.config.producerIDExpirationMs
         self.now = now
+        deferred = log.snapshots.deferred
     }
 
     /// Returns the producer table as of `end`. Deletes snapshots that are corrupt or outside the
@@ -40,14 +43,8 @@ struct ProducerReplay {
         snapshots.removeAll { $0 > end || $0 < first }
         var table = ProducerTable(endOffset: first)
         while let latest = snapshots.last {
-            if let states = try read(latest) {
-                for var state in states {
-                    // The snapshot has no timestamp for this producer, so start its expiration
-                    // period now.
-                    if state.lastTimestamp < 0 { state.lastTimestamp = now }
-                    if !state.isExpired(now: now, after: expirationMs) { table.store(state) }
-                }
-                table.endOffset = latest
+            if let found = try read(latest) {
+                table = found
                 break
             }
             try remove(latest)
@@ -83,12 +80,24 @@ struct ProducerReplay {
         try SnapshotFiles.remove(snapshot, in: directory, fileSystem)
     }
 
-    /// Reads a snapshot. Returns `nil` if it is corrupt.
-    private func read(_ snapshot: Offset) throws(FileError) -> [ProducerState]? {
+    /// Returns the unexpired producers of a snapshot, or `nil` if it is corrupt.
+    private func read(_ snapshot: Offset) throws(FileError) -> ProducerTable? {
+        var table = ProducerTable(endOffset: snapshot)
+        func accept(_ stored: ProducerState) {
+            var state = stored
+            // The snapshot has no timestamp for this producer, so start its expiration period now.
+            if state.lastTimestamp < 0 { state.lastTimestamp = now }
+            if !state.isExpired(now: now, after: expirationMs) { table.store(state) }
+        }
+        if let states = deferred[snapshot] {
+            for state in states { accept(state) }
+            return table
+        }
         let limit = ProducerSnapshot.sizeLimit
         let path = SnapshotFiles.path(snapshot, in: directory)
         guard let bytes = try fileSystem.readFile(path, limit: limit) else { return nil }
-        do throws(WireError) { return try ProducerSnapshot.decode(bytes) } catch { return nil }
+        do throws(WireError) { try ProducerSnapshot.decode(bytes, accept) } catch { return nil }
+        return table
     }
 
     /// Applies the batches from `start` to `end` to `table`, scanning from position `first`.

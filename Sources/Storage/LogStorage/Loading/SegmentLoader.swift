@@ -311,9 +311,11 @@ struct SegmentLoader {
     private func prepareForUse(
         _ segments: [LogSegment], _ files: [SegmentFileName]
     ) throws(FileError) {
-        let active = segments[segments.count - 1]
-        let name = SegmentFileName(baseOffset: active.baseOffset, kind: .transactionIndex)
-        try active.prepareForAppends(hasTransactionIndex: files.contains(name))
+        let indexed = Set(files.lazy.filter { $0.kind == .transactionIndex }.map(\.baseOffset))
+        for segment in segments {
+            segment.lacksTransactionIndex = !indexed.contains(segment.baseOffset)
+        }
+        try segments[segments.count - 1].prepareForAppends()
         for segment in segments { segment.closeFiles() }
     }
 

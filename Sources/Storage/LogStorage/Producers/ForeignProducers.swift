@@ -12,7 +12,7 @@ extension PartitionLog {
     package func abortOpenTransactions(
         in epoch: LeaderEpoch, now: Int64
     ) throws(AppendError) -> [ProducerState] {
-        let open = activeProducers().filter { $0.currentTxnFirstOffset != nil }
+        let open = producersInTransaction()
         for producer in open {
             try appendAbort(
                 producer.producerID, producer.producerEpoch,
@@ -26,7 +26,7 @@ extension PartitionLog {
     package func resetProducers(
         below limit: ProducerID, in epoch: LeaderEpoch, now: Int64
     ) throws(AppendError) {
-        for producer in activeProducers()
+        for producer in producerStates
         where producer.producerID < limit && producer.producerEpoch >= 0 {
             try appendAbort(producer.producerID, -1, coordinatorEpoch: -1, in: epoch, now: now)
         }

@@ -20,29 +20,66 @@ package enum ProducerSnapshot {
     /// With more producers than this, only the last batch of each is written.
     private static let producersWithHistory = 500_000
 
+    /// The size of the parts in which a snapshot is encoded, in bytes.
+    private static let partBytes = 256 << 10
+    /// The size of the version and the checksum, in bytes.
+    private static let headerBytes = 6
+
+    /// Returns the contents of the file for these states.
     package static func encode(_ states: [ProducerState]) -> [UInt8] {
-        let hasHistory =
-            states.count <= producersWithHistory && !PlantedBug.shortSnapshot.isPlanted
-        var body = WireWriter(capacity: 4 + states.count * entryBytes)
-        body.write(Int32(0))
-        var count: Int32 = 0
-        for state in states {
-            let batches = state.batches
-            if hasHistory {
-                for batch in batches.dropLast() {
-                    write(batch, timestamp: batch.timestamp, of: state, &body)
-                    count += 1
-                }
-            }
-            write(batches.last, timestamp: state.lastTimestamp, of: state, &body)
-            count += 1
+        encode(states, count: states.count)
+    }
+
+    /// Returns the contents of the file for a sequence of `count` states, which is iterated twice.
+    static func encode(_ states: some Sequence<ProducerState>, count: Int) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: headerBytes)
+        bytes.reserveCapacity(headerBytes + 4 + count * entryBytes)
+        let header = encodeBody(states, count: count) { bytes += $0 }
+        bytes.replaceSubrange(..<headerBytes, with: header)
+        return bytes
+    }
+
+    /// Writes a snapshot in parts, without syncing. An incomplete file has no valid checksum.
+    static func write(_ states: ProducerStates, to file: any StorageFile) throws(FileError) {
+        var end = headerBytes
+        let header = try encodeBody(states, count: states.count) { part throws(FileError) in
+            // Bytes have no padding.
+            try unsafe file.write(part.span.bytes, at: end)
+            end += part.count
         }
-        body.patch(count, at: 0)
-        var out = WireWriter(capacity: body.count + 6)
-        out.write(version)
-        out.write(CRC32C.checksum(body.bytes))
-        out.writeRaw(body.bytes)
-        return out.toArray()
+        try file.truncate(to: end)
+        // Bytes have no padding.
+        try unsafe file.write(header.span.bytes, at: 0)
+    }
+
+    /// Passes the bytes after the header to `emit`, and returns the header.
+    private static func encodeBody<Failure>(
+        _ states: some Sequence<ProducerState>, count: Int,
+        _ emit: ([UInt8]) throws(Failure) -> Void
+    ) throws(Failure) -> [UInt8] {
+        let hasHistory = count <= producersWithHistory && !PlantedBug.shortSnapshot.isPlanted
+        let entries = hasHistory ? states.reduce(0) { $0 + max(1, $1.batchCount) } : count
+        let capacity = min(4 + entries * entryBytes, 2 * partBytes)
+        var checksum: UInt32 = 0
+        var part = WireWriter(capacity: capacity)
+        part.write(Int32(entries))
+        for state in states {
+            for index in 0..<(hasHistory ? max(0, state.batchCount - 1) : 0) {
+                let batch = state.batch(at: index)
+                write(batch, timestamp: batch.timestamp, of: state, &part)
+            }
+            write(state.lastBatch, timestamp: state.lastTimestamp, of: state, &part)
+            guard part.count >= partBytes else { continue }
+            checksum = CRC32C.update(checksum, part.bytes)
+            try emit(part.toArray())
+            part = WireWriter(capacity: capacity)
+        }
+        checksum = CRC32C.update(checksum, part.bytes)
+        if part.count > 0 { try emit(part.toArray()) }
+        var header = WireWriter(capacity: headerBytes)
+        header.write(version)
+        header.write(checksum)
+        return header.toArray()
     }
 
     private static func write(
@@ -61,6 +98,13 @@ package enum ProducerSnapshot {
 
     /// Decodes a snapshot. Throws if its version, checksum or structure is invalid.
     package static func decode(_ bytes: [UInt8]) throws(WireError) -> [ProducerState] {
+        var states: [ProducerState] = []
+        try decode(bytes) { states.append($0) }
+        return states
+    }
+
+    /// Passes each state of a snapshot to `accept`. If it throws, the states must be discarded.
+    static func decode(_ bytes: [UInt8], _ accept: (ProducerState) -> Void) throws(WireError) {
         // Bytes have no padding.
         let span = unsafe bytes.span.bytes
         var reader = WireReader(span)
@@ -72,18 +116,18 @@ package enum ProducerSnapshot {
         }
         let count = Int(try reader.readInt32())
         guard count >= 0, count <= reader.remaining / entryBytes else { throw .badLength(count) }
-        var states: [ProducerState] = []
-        states.reserveCapacity(count)
+        var last: ProducerState?
         for _ in 0..<count {
             let next = try decodeEntry(&reader)
-            if let last = states.last, last.producerID == next.producerID {
-                states[states.count - 1] = next.following(last)
+            if let earlier = last, earlier.producerID == next.producerID {
+                last = next.following(earlier)
             } else {
-                states.append(next)
+                if let last { accept(last) }
+                last = next
             }
         }
         try reader.finish()
-        return states
+        if let last { accept(last) }
     }
 
     private static func decodeEntry(

@@ -46,6 +46,10 @@ public struct ProducerState: Equatable, Sendable {
     /// The last batches of the current epoch, oldest first.
     public var batches: [ProducerBatch] { (0..<recentCount).map { recent[$0] } }
     var isEmpty: Bool { recentCount == 0 }
+    /// The number of `batches`.
+    var batchCount: Int { recentCount }
+    /// Returns one of `batches` without allocating the array.
+    func batch(at index: Int) -> ProducerBatch { recent[index] }
     /// The last batch of the current epoch.
     public var lastBatch: ProducerBatch? { recentCount == 0 ? nil : recent[recentCount - 1] }
     /// The producer's last sequence number; -1 if no batch of the current epoch is known.
@@ -84,22 +88,11 @@ public struct ProducerState: Equatable, Sendable {
         lastTimestamp = batch.timestamp
     }
 
-    /// Returns this state without its batches below `offset`; `nil` if it has only such batches
-    /// and no open transaction.
-    func withoutBatches(below offset: Offset) -> ProducerState? {
-        let later = batches.filter { $0.lastOffset >= offset }
-        guard !later.isEmpty else { return isEmpty || currentTxnFirstOffset != nil ? self : nil }
-        var kept = self
-        for (index, batch) in later.enumerated() { kept.recent[index] = batch }
-        kept.recentCount = later.count
-        return kept
-    }
-
     /// Returns this state with the batches of `earlier` prepended, if their epochs match.
     func following(_ earlier: ProducerState) -> ProducerState {
         guard earlier.producerEpoch == producerEpoch, !isEmpty else { return self }
         var merged = earlier
-        for batch in batches { merged.add(batch, epoch: producerEpoch) }
+        for index in 0..<recentCount { merged.add(recent[index], epoch: producerEpoch) }
         merged.coordinatorEpoch = coordinatorEpoch
         merged.currentTxnFirstOffset = currentTxnFirstOffset
         merged.lastTimestamp = lastTimestamp

@@ -39,7 +39,7 @@ struct ProducerTable {
         var firstOffset: Offset
         var lastOffset: Offset
     }
-    private(set) var producers: [ProducerID: ProducerState] = [:]
+    private(set) var producers = ProducerStates()
     /// The open transactions, sorted by first offset.
     private(set) var open: [OpenTransaction] = []
     /// The completed transactions whose marker may not be below the high watermark yet, sorted by
@@ -53,20 +53,18 @@ struct ProducerTable {
     init(endOffset: Offset) { self.endOffset = endOffset }
 
     /// All producer states, sorted by producer ID.
-    var sorted: [ProducerState] {
-        producers.values.sorted { $0.producerID < $1.producerID }
-    }
+    var sorted: [ProducerState] { Array(producers) }
 
     subscript(id: ProducerID) -> ProducerState? { producers[id] }
 
     /// Stores a producer's state, and tracks its open transaction if it has one.
     mutating func store(_ state: ProducerState) {
-        producers[state.producerID] = state
+        producers.store(state)
         if let first = state.currentTxnFirstOffset { begin(state.producerID, first) }
     }
 
     private mutating func begin(_ id: ProducerID, _ first: Offset) {
-        let index = open.firstIndex { $0.firstOffset >= first } ?? open.count
+        let index = open.partitionPoint { $0.firstOffset < first }
         if index < open.count, open[index].firstOffset == first { return }
         open.insert(OpenTransaction(producerID: id, firstOffset: first), at: index)
     }
@@ -80,8 +78,11 @@ struct ProducerTable {
     }
 
     mutating func complete(_ completed: CompletedTransaction) {
-        open.removeAll { $0.firstOffset == completed.firstOffset }
-        let index = ended.firstIndex { $0.firstOffset > completed.firstOffset } ?? ended.count
+        let position = open.partitionPoint { $0.firstOffset < completed.firstOffset }
+        if position < open.count, open[position].firstOffset == completed.firstOffset {
+            open.remove(at: position)
+        }
+        let index = ended.partitionPoint { $0.firstOffset <= completed.firstOffset }
         ended.insert(
             EndedTransaction(
                 firstOffset: completed.firstOffset, lastOffset: completed.lastOffset), at: index)
@@ -108,16 +109,17 @@ struct ProducerTable {
         return [first, other?.firstOffset].compactMap { $0 }.min()
     }
 
-    mutating func expire(now: Int64, after expirationMs: Int64) {
-        verifications.expire(now: now, after: expirationMs)
-        guard !producers.isEmpty else { return }
-        producers = producers.filter { !$0.value.isExpired(now: now, after: expirationMs) }
+    /// Runs one step of an expiry. Returns the start of the next step, or `nil` after the last.
+    mutating func expire(now: Int64, after expirationMs: Int64, from start: ProducerID)
+        -> ProducerID?
+    {
+        let next = producers.expire(now: now, after: expirationMs, from: start)
+        if next == nil { verifications.expire(now: now, after: expirationMs) }
+        return next
     }
 
     /// Removes the cached batches below `offset`, and the producers that have no others.
-    mutating func forgetBatches(below offset: Offset) {
-        producers = producers.compactMapValues { $0.withoutBatches(below: offset) }
-    }
+    mutating func forgetBatches(below offset: Offset) { producers.forgetBatches(below: offset) }
 
     mutating func removeAll(endOffset: Offset) { self = ProducerTable(endOffset: endOffset) }
 }

@@ -154,7 +154,8 @@ final class RepairedSegments {
         if segments.isEmpty, !hasMissedBatches, base > .zero {
             try fileSystem.replaceFile(
                 SnapshotFiles.path(base, in: directory),
-                with: ProducerSnapshot.encode(producers.sorted))
+                with: ProducerSnapshot.encode(producers.producers, count: producers.producers.count)
+            )
             hasSnapshot = true
         }
         segments.append(

@@ -120,7 +120,7 @@ extension PartitionLog {
 
     /// Returns the size of the segments that hold `offset` and all later ones.
     package func sizeInBytes(from offset: Offset) -> Int {
-        segments[segmentIndex(of: offset)...].reduce(0) { $0 + $1.size }
+        segments.bytes(from: segmentIndex(of: offset))
     }
 
     /// Returns whether the records that `scan` reads next are still part of the log.

@@ -40,6 +40,10 @@ final class LogSegment {
     /// The aborted transaction index. It is loaded separately from the other indexes, because
     /// `read_committed` fetches need only this index from later segments.
     private(set) var aborted: TransactionIndex?
+    /// Whether the directory had no `.txnindex` file for this segment when the log was opened.
+    var lacksTransactionIndex = false
+    /// Whether the segment may have aborted transactions. Reads no file.
+    var mayHaveAborts: Bool { aborted.map { $0.count > 0 } ?? !lacksTransactionIndex }
     /// Whether reads may block on the disk. Shared with the log once the segment belongs to one.
     var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
@@ -188,14 +192,14 @@ final class LogSegment {
     /// caches, such as the segment's largest timestamp.
     ///
     /// One lookup may do this for thousands of segments. Their files are therefore not left open,
-    /// and a non-blocking lookup releases the lock after each segment, even if all data is in
+    /// and a non-blocking lookup releases the lock after a few segments, even if all data is in
     /// memory.
     private func survey<T>(
         at position: Int, _ body: () throws(FileError) -> T
     ) throws(FileError) -> T {
         let wasOpen = log != nil
         defer { if !wasOpen { closeFiles() } }
-        if access.hasSurveyed { throw notCached(try openFile(), position) }
+        if !access.maySurvey { throw notCached(try openFile(), position) }
         let found = try body()
         access.markSurveyed()
         return found
@@ -364,6 +368,7 @@ final class LogSegment {
     func adopt(_ largest: TimestampEntry, _ evidence: TimestampEvidence) {
         maxTimestampSoFar = largest
         timestampEvidence = evidence
+        access.timestamps = TimestampSummary()
     }
 
     private func findMaxTimestamp() throws(FileError) -> TimestampEntry {
@@ -391,11 +396,9 @@ final class LogSegment {
     /// Loads the state that appends need: the indexes, and the first and the largest timestamp.
     /// It stays in memory when the files are closed, so appends, which run on event loops, read
     /// nothing.
-    ///
-    /// - Parameter hasTransactionIndex: `false` if the `.txnindex` file is known not to exist.
-    func prepareForAppends(hasTransactionIndex: Bool = true) throws(FileError) {
+    func prepareForAppends() throws(FileError) {
         if size == 0, indexes == nil { resetIndexes() }
-        if aborted == nil, !hasTransactionIndex { forgetAbortedTransactions() }
+        if aborted == nil, lacksTransactionIndex { forgetAbortedTransactions() }
         _ = try transactionIndex()
         _ = try loadedIndexes().time.last()
         _ = try maxTimestamp()

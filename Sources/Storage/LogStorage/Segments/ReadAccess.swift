@@ -1,17 +1,22 @@
 import KafkaWire
 
-/// Controls whether lookups in a log may block on the disk. The log's segments and indexes share
-/// one instance.
+/// Controls whether lookups in a log may block on the disk, and keeps their progress. The log's
+/// segments and indexes share one instance.
 final class ReadAccess {
     /// Set during a non-blocking lookup: the number of log bytes to prefetch from the lookup's
     /// position.
     private(set) var readAhead: Int?
-    /// Whether the current non-blocking lookup has already read one segment's first or largest
-    /// timestamp. It then stops at the next such read, to release the lock.
-    private(set) var hasSurveyed = false
+    /// The number of segments whose first or largest timestamp a non-blocking lookup may read. It
+    /// stops at the next such read, to release the lock.
+    static let maxSurveys = 16
+    private var surveys = 0
+    /// The progress of lookups by time. It is kept here because segments invalidate it.
+    var timestamps = TimestampSummary()
     private var missed: FileSlice?
 
     var mayWait: Bool { readAhead == nil }
+    /// Whether the current lookup may read the timestamps of another segment.
+    var maySurvey: Bool { surveys < Self.maxSurveys }
     /// Whether the current non-blocking lookup has stopped at data that is not in memory.
     var hasMissed: Bool { missed != nil }
 
@@ -22,14 +27,14 @@ final class ReadAccess {
         self.readAhead = readAhead
         defer {
             self.readAhead = nil
-            hasSurveyed = false
+            surveys = 0
             missed = nil
         }
         do throws(LogError) {
             return .success(try lookUp())
         } catch {
             guard let missed else { throw error }
-            return .failure(ColdRead(slice: missed, hasAdvanced: hasSurveyed))
+            return .failure(ColdRead(slice: missed, hasAdvanced: surveys > 0))
         }
     }
 
@@ -40,7 +45,7 @@ final class ReadAccess {
         try body()
     }
 
-    func markSurveyed() { hasSurveyed = !mayWait }
+    func markSurveyed() { if !mayWait { surveys += 1 } }
 
     /// Records a cache miss for `slice` of the file at `path`, and returns the error that ends the
     /// lookup.

@@ -32,7 +32,7 @@ extension PartitionLog {
         guard config.tiering?.mode == .tiered else { return nil }
         let count = try localPlan(now: now, upTo: min(highWatermark, deletableEnd)).count
         let ends = segments.dropFirst().prefix(count).map(\.baseOffset)
-        let missing = ends.first { $0 > logStartOffset && !snapshots.offsets.contains($0) }
+        let missing = ends.first { $0 > logStartOffset && !snapshots.contains($0) }
         return missing.map(snapshotSource)
     }
 

@@ -62,7 +62,7 @@ extension PartitionLog {
             return ProducerSnapshot.encode([])
         }
         do throws(WireError) {
-            _ = try ProducerSnapshot.decode(snapshot)
+            try ProducerSnapshot.decode(snapshot) { _ in }
         } catch {
             throw .corrupt("the producer snapshot is invalid: \(error)")
         }

@@ -52,7 +52,7 @@ extension PartitionLog {
     /// active one.
     package func sizeInBytes(endingAbove offset: Offset) -> Int {
         guard offset < logEndOffset else { return 0 }
-        return segments[segmentIndex(of: offset)...].reduce(0) { $0 + $1.size }
+        return segments.bytes(from: segmentIndex(of: offset))
     }
 
     /// Returns the largest record timestamp of the segment that contains `offset`, or the file's

@@ -13,6 +13,8 @@ package struct SnapshotSource: Sendable {
     fileprivate let fileSystem: any FileSystem
     /// The snapshots at or below `offset`, ascending.
     fileprivate let snapshots: [Offset]
+    /// The snapshots whose files may not be written yet.
+    fileprivate let deferred: [Offset: ProducerStates]
     /// The segments below `offset`.
     fileprivate let segments: [CleanerSegment]
     /// Whether a snapshot file that is missing or unreadable is treated like a corrupt one.
@@ -27,12 +29,13 @@ package struct SnapshotSource: Sendable {
     package func read() throws(FileError) -> [UInt8] {
         var table = ProducerTable(endOffset: .zero)
         for candidate in snapshots.reversed() {
+            var found = ProducerTable(endOffset: candidate)
             guard let bytes = try readFile(candidate),
-                let states = try? ProducerSnapshot.decode(bytes)
+                (try? ProducerSnapshot.decode(bytes) { if candidate < offset { found.store($0) } })
+                    != nil
             else { continue }
             if candidate == offset { return bytes }
-            for state in states { table.store(state) }
-            table.endOffset = candidate
+            table = found
             break
         }
         if followsDamage {
@@ -48,10 +51,13 @@ package struct SnapshotSource: Sendable {
             try ProducerReplay.replay(segment, at: 0, from: start, upTo: offset, &table)
             table.forgetEnded(below: offset)
         }
-        return ProducerSnapshot.encode(table.sorted)
+        return ProducerSnapshot.encode(table.producers, count: table.producers.count)
     }
 
     private func readFile(_ snapshot: Offset) throws(FileError) -> [UInt8]? {
+        if let states = deferred[snapshot] {
+            return ProducerSnapshot.encode(states, count: states.count)
+        }
         do throws(FileError) {
             let file = try fileSystem.open(SnapshotFiles.path(snapshot, in: directory), .read)
             return try file.readBytes(at: 0, count: min(try file.size, ProducerSnapshot.sizeLimit))
@@ -70,6 +76,7 @@ extension PartitionLog {
             offset: offset, truncationCount: tier.truncationCount, directory: directory,
             fileSystem: fileSystem,
             snapshots: snapshots.offsets.filter { $0 >= first && $0 <= offset },
+            deferred: snapshots.deferred,
             segments: segments[..<segmentIndex(of: offset)].map {
                 CleanerSegment(baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
             })
@@ -78,7 +85,7 @@ extension PartitionLog {
     /// Stores a rebuilt snapshot, unless the log has changed. The next flush syncs it.
     package func storeSnapshot(_ bytes: [UInt8], from source: SnapshotSource) throws(LogError) {
         let offset = source.offset
-        guard source.truncationCount == tier.truncationCount, !snapshots.offsets.contains(offset),
+        guard source.truncationCount == tier.truncationCount, !snapshots.contains(offset),
             segments[segmentIndex(of: offset)].baseOffset == offset
         else { return }
         try failingLog { () throws(FileError) in try writeSnapshot(bytes, at: offset) }

@@ -77,7 +77,7 @@ struct AbortSearch {
             if PlantedBug.tierUnlistedAbort.isPlanted, used.lowerBound >= offsets.upperBound {
                 isComplete = true
             } else if catalog.segments[index].indexes.transaction.isEmpty {
-                index += 1
+                index = catalog.firstWithAborts(from: index)
             } else {
                 let entries = try indexes.index(
                     .transaction, of: request[index], part: part, for: reader

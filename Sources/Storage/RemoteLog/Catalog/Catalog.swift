@@ -24,6 +24,8 @@ package final class Catalog: Sendable {
     package let isBackup: Bool
     /// The objects that hold the older entries; empty unless the catalog was loaded or encoded.
     package let pages: [CatalogPage]
+    /// The indexes of the `segments` that have aborted transactions, ascending.
+    private let withAborts: [Int]
 
     package init(
         topic: String, topicID: KafkaUUID, partition: Int32, version: CatalogVersion,
@@ -43,6 +45,14 @@ package final class Catalog: Sendable {
         self.isBackup = isBackup
         self.pages = pages
         self.discardedEnd = discardedEnd
+        withAborts = segments.indices.filter { !segments[$0].indexes.transaction.isEmpty }
+    }
+
+    /// Returns the index of the first segment from `index` that has aborted transactions, or the
+    /// number of segments if there is none.
+    func firstWithAborts(from index: Int) -> Int {
+        let position = withAborts.partitionPoint { $0 < index }
+        return position < withAborts.count ? withAborts[position] : segments.count
     }
 
     /// Creates the catalog with which an operator accepts the loss of all of a partition's objects.
