@@ -40,6 +40,13 @@ public struct OffsetTimeline: Sendable {
             .filter { $0.offset >= older || $0.offset.isMultiple(of: 2) }.map(\.element)
     }
 
+    /// Records that the end offset of the latest reading was still current at `wallMs`. Has no
+    /// effect unless that reading is more than `minGapMs` older.
+    mutating func extend(to wallMs: Int64, minGapMs: Int64) {
+        guard let last = readings.last, wallMs - last.wallMs > minGapMs else { return }
+        note(end: last.end, wallMs: wallMs)
+    }
+
     /// Returns when the record at `offset` was written, in milliseconds since 1970, or `nil` if
     /// that was before the first reading or has not happened yet.
     public func writeTime(of offset: Int64) -> Int64? {

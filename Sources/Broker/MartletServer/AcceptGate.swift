@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import ListeningSockets
 import NIOConcurrencyHelpers
 import NIOCore
@@ -28,10 +29,8 @@ final class OpenConnections: @unchecked Sendable {
     /// Reports a new connection to the observer, whether or not it will be admitted.
     func announce() { lock.withLock { observer }() }
 
-    /// Returns whether a listener is one that only other nodes connect to.
-    func isProtected(_ listener: String) -> Bool {
-        lock.withLock { readLimits(listener).isProtected }
-    }
+    /// Returns a listener's current limits.
+    func limits(of listener: String) -> ConnectionLimits { lock.withLock { readLimits(listener) } }
 
     /// Counts a newly accepted connection until it closes. Returns whether it is admitted, or
     /// exceeds its IP address's connection limit or creation rate.
@@ -59,15 +58,15 @@ final class OpenConnections: @unchecked Sendable {
     }
 
     /// Returns whether a listener may accept another connection. If one must close first, `again`
-    /// is called after the next close.
+    /// is called after the next close. Also returns the limit that was reached, if any.
     func room(
         on listener: String, _ again: @escaping @Sendable () -> Void
-    ) -> ConnectionCounts.Room {
+    ) -> (room: ConnectionCounts.Room, event: LimitEvent?) {
         lock.withLock {
-            let room = counts.room(
-                on: listener, readLimits(listener), nowNs: clock.now.monotonicNs)
+            let limits = readLimits(listener)
+            let room = counts.room(on: listener, limits, nowNs: clock.now.monotonicNs)
             if room == .whenOneEnds { waiting.append(again) }
-            return room
+            return (room, counts.event(for: room, on: listener, limits))
         }
     }
 }
@@ -113,7 +112,9 @@ final class AcceptGate: ChannelDuplexHandler {
         let again: @Sendable () -> Void = {
             if channel.isActive { channel.eventLoop.execute { channel.read() } }
         }
-        switch connections.room(on: listener, again) {
+        let (room, event) = connections.room(on: listener, again)
+        if let event { log.report(.limit(event)) }
+        switch room {
         case .now: context.read()
         case .whenOneEnds: break
         case .after(let pause):
@@ -124,7 +125,8 @@ final class AcceptGate: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let channel = unwrapInboundIn(data)
         connections.announce()
-        let isProtected = connections.isProtected(listener)
+        let limits = connections.limits(of: listener)
+        let isProtected = limits.isProtected
         guard connections.hasDescriptor(for: channel, isProtected: isProtected) else {
             log.reject(channel, nil)
             // Pause accepting until the rejected connection's event loop has closed it, because
@@ -132,16 +134,20 @@ final class AcceptGate: ChannelDuplexHandler {
             maxHandovers = 1
             return resumeAfterTurn(of: channel, context)
         }
+        let address = channel.remoteAddress?.ipAddress ?? "unknown"
         switch connections.accepted(channel, on: listener) {
         case .admitted:
             maxHandovers = isProtected ? Self.maxNodeHandovers : 1
             context.fireChannelRead(data)
             resumeAfterTurn(of: channel, context)
-        case .tooMany: log.reject(channel, "max.connections.per.ip")
+        case .tooMany:
+            let value = limits.limit(of: address)
+            let suffix = value == limits.perAddress ? "" : ".overrides"
+            log.reject(channel, ("max.connections.per.ip" + suffix, value))
         case .tooFast(let pause):
             // Delay the close, or the client would reconnect immediately.
             channel.eventLoop.scheduleTask(in: .nanoseconds(pause)) { [log] in
-                log.reject(channel, "connection_creation_rate")
+                log.reject(channel, ("connection_creation_rate", limits.addressRate(address)))
             }
         }
     }
@@ -164,7 +170,7 @@ final class AcceptGate: ChannelDuplexHandler {
 
 extension EventLog {
     /// Logs and closes a connection that exceeds the config `limit`, or else the file descriptors.
-    fileprivate func reject(_ channel: any Channel, _ limit: String?) {
+    fileprivate func reject(_ channel: any Channel, _ limit: (key: String, value: Int)?) {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         report(.connection(.refused(address: address, limit: limit)))
         channel.close(promise: nil)

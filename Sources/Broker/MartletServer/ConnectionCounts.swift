@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 
 /// A token bucket that limits an event rate and holds at most one second's worth of tokens.
 struct EventRate {
@@ -68,6 +69,32 @@ struct ConnectionCounts {
             .pauseNs(limits.listenerRate, nowNs)
         let pause = max(brokerPause ?? 0, ownPause ?? 0)
         return pause > 0 ? .after(pause) : .now
+    }
+
+    /// Returns the event for the limit because of which `room` was returned; `nil` for `.now`.
+    func event(for room: Room, on listener: String, _ limits: ConnectionLimits) -> LimitEvent? {
+        func reached(_ key: String, own: Int, shared: Int, isOwn: Bool, _ effect: String)
+            -> LimitEvent
+        {
+            // A listener without its own value has that of the broker.
+            let prefix = isOwn && own != shared ? "listener.name.\(listener.lowercased())." : ""
+            return .reached(
+                key: prefix + key, value: isOwn ? own : shared,
+                effect: "listener \(listener) \(effect)")
+        }
+        return switch room {
+        case .now: nil
+        case .whenOneEnds:
+            reached(
+                "max.connections", own: limits.listenerTotal, shared: limits.total,
+                isOwn: byListener[listener, default: 0] >= limits.listenerTotal,
+                "accepts no connection until one closes")
+        case .after:
+            reached(
+                "max.connection.creation.rate", own: limits.listenerRate, shared: limits.rate,
+                isOwn: limits.isProtected || limits.listenerRate < limits.rate,
+                "delays new connections")
+        }
     }
 
     /// The verdict on an accepted connection.

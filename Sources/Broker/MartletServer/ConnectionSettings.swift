@@ -6,7 +6,7 @@ public struct ConnectionSettings: Sendable {
     /// The smaller of `martlet.memory.max` and `queued.max.request.bytes`, in bytes. The default is
     /// a quarter of the container's memory limit, or else of the machine's memory.
     public var memoryMax: Int =
-        (ControlGroup.memoryLimit ?? Int(clamping: ProcessInfo.processInfo.physicalMemory)) / 4
+        ControlGroup.usableMemory / 4
     /// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes`, if set. With `nil`, the
     /// operating system tunes the buffer for each connection.
     public var sendBufferBytes: Int?

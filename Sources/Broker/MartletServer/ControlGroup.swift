@@ -9,6 +9,11 @@ package enum ControlGroup {
         return limit.flatMap { $0 < ProcessInfo.processInfo.physicalMemory ? $0 : nil }
     }()
 
+    /// The memory in bytes that the process may use: its limit, or else the machine's memory.
+    static var usableMemory: Int {
+        memoryLimit ?? Int(clamping: ProcessInfo.processInfo.physicalMemory)
+    }
+
     /// Returns the lowest limit of the process's control group and its ancestors, in version 1 or 2
     /// of the hierarchy. A container may have its own group mounted as the root.
     ///

@@ -11,17 +11,19 @@ final class ControllerThread: @unchecked Sendable {
     // Sendable: `queue`, `urgent` and `stopping` are guarded by `condition`; the other mutable
     // state is used only on this thread.
     private enum Work: Sendable {
-        case job(ControllerJob)
-        case call(@Sendable (NodeController) -> Void)
+        case job(ControllerJob, StepWork)
+        case call(StepTask, @Sendable (NodeController) -> Void)
     }
 
     private let condition = TimedCondition()
     private var queue: [Work] = []
     /// The jobs that run before `queue`.
-    private var urgent: [ControllerJob] = []
+    private var urgent: [(ControllerJob, StepWork)] = []
     private var stopping = false
     private let controller: NodeController
     private let clock = Clock()
+    private var steps = StepMeter()
+    private let stepHistory: StepHistory
     /// The caller that is waiting for controlled shutdown, and when it started (monotonic ms).
     private var departure: (done: DispatchSemaphore, begun: Int64)?
     private var reports = RecentSamples<ControllerReport>(windowSeconds: 30)
@@ -32,10 +34,11 @@ final class ControllerThread: @unchecked Sendable {
 
     /// - Parameter removalInterval: the minimum time between two removals of files.
     init(
-        _ controller: sending NodeController, removalInterval: TimeAmount,
+        _ controller: sending NodeController, removalInterval: TimeAmount, stepHistory: StepHistory,
         carryOut: @escaping @Sendable (NodeController.Effects) -> Void
     ) {
         self.controller = controller
+        self.stepHistory = stepHistory
         removalIntervalMs = max(1, removalInterval.nanoseconds / 1_000_000)
         self.carryOut = carryOut
         Thread.detachNewThread { [self] in
@@ -45,23 +48,23 @@ final class ControllerThread: @unchecked Sendable {
     }
 
     /// Runs `work` after all previously submitted work.
-    func submit(_ work: @escaping @Sendable (NodeController) -> Void) {
-        condition.withLock { queue.append(.call(work)) }
+    func submit(as task: StepTask = .other, _ work: @escaping @Sendable (NodeController) -> Void) {
+        condition.withLock { queue.append(.call(task, work)) }
         // Signal after unlocking, so that the woken thread does not block on the lock.
         condition.signal()
     }
 
     /// Runs `job` after all previously submitted work or, if it is urgent, as soon as possible.
-    func submit(job: ControllerJob) {
+    func submit(job: ControllerJob, as work: StepWork) {
         condition.withLock {
-            if job.isUrgent { urgent.append(job) } else { queue.append(.job(job)) }
+            if job.isUrgent { urgent.append((job, work)) } else { queue.append(.job(job, work)) }
         }
         condition.signal()
     }
 
     /// Passes the controller's metrics to the node's metrics aggregator.
     func report(to fold: MetricsAggregator) {
-        submit { [self] controller in
+        submit(as: .metrics) { [self] controller in
             let latest = controller.report()
             let start = reports.windowStart(current: latest, now: clock.monotonicNs)
             var first = start.value
@@ -107,7 +110,9 @@ final class ControllerThread: @unchecked Sendable {
     private func run() {
         while let round = nextRound(until: nextDeadline) {
             let now = clock.monotonicNs
-            if now >= reports.nextDue { reports.add(controller.report(), now: now) }
+            if now >= reports.nextDue {
+                step(.metrics) { reports.add(controller.report(), now: now) }
+            }
             defer {
                 removeDueFiles()
                 checkDeparture()
@@ -116,29 +121,50 @@ final class ControllerThread: @unchecked Sendable {
             // Fire the controller's timers only after the queued work, so that a message that has
             // already arrived is processed before a timeout for it.
             guard let due = controller.nextDeadline, due <= clock.monotonicMs else { continue }
-            controller.timersDue()
-            carryOut(controller.takeEffects())
+            step(.timers) {
+                controller.timersDue()
+                carryOut(controller.takeEffects())
+            }
         }
     }
 
+    private func step(_ task: StepTask, _ body: () -> Void) {
+        steps.begin(.task(task), now: clock.monotonicNs)
+        body()
+        endStep()
+    }
+
+    private func endStep() {
+        let now = clock.monotonicNs
+        guard let step = steps.end(now: now) else { return }
+        stepHistory.add(step, client: step.work.client(), now: now)
+    }
+
     /// Runs `round` in order, and urgent jobs as they arrive. Consecutive jobs form groups, which
-    /// share a flush of the metadata log.
+    /// share a flush of the metadata log and are one step.
     private func perform(_ round: [Work]) {
         var rest = round[...]
         func nextJob() -> ControllerJob? {
-            if let job = condition.withLock({ urgent.isEmpty ? nil : urgent.removeFirst() }) {
-                return job
+            var next = condition.withLock { urgent.isEmpty ? nil : urgent.removeFirst() }
+            if next == nil, case .job(let job, let work)? = rest.first {
+                rest.removeFirst()
+                next = (job, work)
             }
-            guard case .job(let job)? = rest.first else { return nil }
-            rest.removeFirst()
+            guard let (job, work) = next else { return nil }
+            steps.begin(work, now: clock.monotonicNs)
             return job
         }
         repeat {
-            if controller.submit(taking: nextJob) { carryOut(controller.takeEffects()) }
-            if case .call(let work)? = rest.first {
-                rest.removeFirst()
-                work(controller)
+            if controller.submit(taking: nextJob) {
                 carryOut(controller.takeEffects())
+                endStep()
+            }
+            if case .call(let task, let work)? = rest.first {
+                rest.removeFirst()
+                step(task) {
+                    work(controller)
+                    carryOut(controller.takeEffects())
+                }
             }
         } while !rest.isEmpty
     }
@@ -154,8 +180,10 @@ final class ControllerThread: @unchecked Sendable {
         }
         let now = clock.monotonicMs
         if let nextRemoval, nextRemoval <= now {
-            controller.removeDueFiles()
-            carryOut(controller.takeEffects())
+            step(.fileRemoval) {
+                controller.removeDueFiles()
+                carryOut(controller.takeEffects())
+            }
         }
         nextRemoval = controller.nextFileRemoval.map { due in
             let waitMs = min(max(0, due.saturatingSum(-clock.wallMs)), Self.maxRemovalWaitMs)

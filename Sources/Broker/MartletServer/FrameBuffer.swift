@@ -53,7 +53,9 @@ struct FrameBuffer: ~Copyable {
                     + "TLS handshake: check that the client's security.protocol matches the "
                     + "listener"
             case .badLength(let size, let limit):
-                "invalid request size of \(size) bytes; the limit is \(limit)"
+                "invalid request size of \(size) bytes; the limit is \(limit) "
+                    + "(socket.request.max.bytes, or sasl.server.max.receive.size before "
+                    + "authentication)"
             }
         }
     }

@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
@@ -20,6 +21,12 @@ final class LoopShell: @unchecked Sendable {
     let eventLoop: any EventLoop
     let log: EventLog
     let progress = LoopProgress()
+    let stepHistory: StepHistory
+    private var steps = StepMeter()
+    /// Whether the current step continues after `drain`.
+    private var isStepHeld = false
+    /// The API of the latest request in the current read; `nil` before the first.
+    private var readKey: Int16?
     private let core: BrokerLoop
     private unowned let node: NodeShell
     private let clock: Clock
@@ -67,28 +74,73 @@ final class LoopShell: @unchecked Sendable {
         self.clock = clock
         self.log = log
         self.maintenance = node.maintenance
+        stepHistory = StepHistory(thread: "loop-\(core.index)") { log.report($0) }
         self.peers = PeerShell(
             eventLoop: eventLoop, clock: clock, settings: peers, certificates: certificates,
             links: links)
         self.peers.answered = { [unowned self] id, outcome in
             self.node.peerResponded(outcome)
-            core.peerResponded(id, outcome, now: beginEvent())
+            core.peerResponded(id, outcome, now: beginEvent(.task(.nodeResponse)))
             drain()
         }
+        self.peers.inStep = { [unowned self] in step(.nodeResponse, $0) }
         eventLoop.requestScheduling(sliceNs: Self.sliceNs, log: log)
         eventLoop.execute { [progress] in progress.identifyThread() }
     }
 
     /// Prepares the core for an event, and returns the current time. The caller must `drain`.
-    private func beginEvent() -> ClockReading {
+    private func beginEvent(_ work: StepWork) -> ClockReading {
         let now = clock.now
+        steps.begin(work, now: now.monotonicNs)
         progress.beginEvent(now: now.monotonicNs)
         if now.monotonicNs >= cpuTimes.nextDue {
             cpuTimes.add(Clock.threadTime, now: now.monotonicNs)
             core.ageMetrics(now: now.monotonicNs)
         }
-        if hasOfferedView.load(ordering: .relaxed) { adoptView() }
+        if hasOfferedView.load(ordering: .relaxed) {
+            steps.rename(.task(.metadata))
+            adoptView()
+            steps.begin(work, now: clock.monotonicNs)
+        }
         return now
+    }
+
+    // MARK: Steps
+
+    /// Measures `body` as one step, however many events it handles. Must run on the event loop.
+    func step(_ task: StepTask, _ body: () -> Void) {
+        guard !isStepHeld else { return body() }
+        isStepHeld = true
+        steps.begin(.task(task), now: clock.monotonicNs)
+        body()
+        isStepHeld = false
+        endStep()
+    }
+
+    private func endStep() {
+        guard !isStepHeld else { return }
+        let now = clock.monotonicNs
+        guard let step = steps.end(now: now) else { return }
+        stepHistory.add(step, client: step.work.client(connected: core.client(of:)), now: now)
+    }
+
+    /// Attributes the current step to a frame's API. The clock is read only if the API differs from
+    /// that of the previous frame in the same read.
+    private func attribute(_ frame: RawSpan, of connection: ConnectionID) {
+        guard frame.byteCount >= 2 else { return }
+        let key = frame.unsafeLoadUnaligned(as: Int16.self).bigEndian
+        guard key != readKey else { return }
+        if readKey == nil {
+            steps.rename(.frames(apiKey: key, connection))
+        } else {
+            steps.begin(.frames(apiKey: key, connection), now: clock.monotonicNs)
+        }
+        readKey = key
+    }
+
+    /// Returns the work of the request that waits under `ticket`.
+    private func work(of ticket: WaitTicket) -> StepWork {
+        core.request(waitingUnder: ticket).map(StepWork.request) ?? .task(.other)
     }
 
     // MARK: Connection events
@@ -98,7 +150,7 @@ final class LoopShell: @unchecked Sendable {
     ) {
         handlers[handler.id] = handler
         isConnected.store(true, ordering: .relaxed)
-        let now = beginEvent()
+        let now = beginEvent(.task(.connections))
         core.connected(
             handler.id, listener: listener, serves: serves, clientAddress: clientAddress, now: now)
         // Execute the effects now, because admitting the new connection may close other
@@ -120,13 +172,15 @@ final class LoopShell: @unchecked Sendable {
         let wasOpen = handlers.removeValue(forKey: handler.id) != nil
         isConnected.store(!handlers.isEmpty, ordering: .relaxed)
         guard wasOpen else { return }
+        if !steps.isRunning { steps.begin(.task(.connections), now: clock.monotonicNs) }
         core.disconnected(handler.id)
         drain()
     }
 
     /// Records that bytes have arrived on a connection.
     func recordActivity(from handler: ConnectionHandler) {
-        arrival = beginEvent()
+        arrival = beginEvent(.task(.connections))
+        readKey = nil
         isArrivalFresh = true
         core.bytesArrived(from: handler.id, now: arrival)
     }
@@ -135,6 +189,7 @@ final class LoopShell: @unchecked Sendable {
         // Frames from one read share the wall-clock time that is used for record timestamps.
         if !isArrivalFresh, core.needsClockReading { arrival.monotonicNs = clock.monotonicNs }
         isArrivalFresh = false
+        attribute(frame.bytes, of: handler.id)
         core.received(
             &frame, on: handler.id, isFollowed: isFollowed || batchingSince != nil, now: arrival)
         if !core.awaitsNextFrame { carryOut() }
@@ -151,7 +206,7 @@ final class LoopShell: @unchecked Sendable {
         if let since = batchingSince {
             guard arrival.monotonicNs - since >= Self.maxBatchingNs else {
                 if core.isTiming { core.worked(until: clock.monotonicNs) }
-                return
+                return endStep()
             }
         } else {
             // Flush the held-back responses in a task, which NIO runs only after it has read all
@@ -169,11 +224,23 @@ final class LoopShell: @unchecked Sendable {
 
     /// Runs `event` on the loop's thread, unless the loop is shutting down. May be called from any
     /// thread.
-    func submit(_ event: @escaping @Sendable (BrokerLoop, ClockReading) -> Void) {
+    func submit(
+        as task: StepTask = .other, _ event: @escaping @Sendable (BrokerLoop, ClockReading) -> Void
+    ) {
         execute { [self] in
-            event(core, beginEvent())
+            event(core, beginEvent(.task(task)))
             drain()
         }
+    }
+
+    /// Completes a delayed request or a callback with `result`. May be called from any thread.
+    func complete(_ ticket: WaitTicket, _ result: WaitResult) {
+        execute { [self] in finish(ticket, result) }
+    }
+
+    private func finish(_ ticket: WaitTicket, _ result: WaitResult) {
+        core.completed(ticket, with: result, now: beginEvent(work(of: ticket)))
+        drain()
     }
 
     /// The effects of one call to the node's controller that concern one event loop.
@@ -188,13 +255,12 @@ final class LoopShell: @unchecked Sendable {
     /// be called from any thread.
     func deliver(_ delivery: Delivery) {
         execute { [self] in
-            for request in delivery.requests { node.controllerPeers?.submit(request) }
-            let now = beginEvent()
-            if !delivery.wakes.isEmpty { core.woken(delivery.wakes, now: now) }
-            drain()
-            for (ticket, result) in delivery.completions {
-                core.completed(ticket, with: result, now: beginEvent())
+            step(.other) {
+                for request in delivery.requests { node.controllerPeers?.submit(request) }
+                let now = beginEvent(.task(delivery.wakes.isEmpty ? .metadata : .delayedRequests))
+                if !delivery.wakes.isEmpty { core.woken(delivery.wakes, now: now) }
                 drain()
+                for (ticket, result) in delivery.completions { finish(ticket, result) }
             }
         }
     }
@@ -225,7 +291,7 @@ final class LoopShell: @unchecked Sendable {
 
     /// Wakes the loop if a view is waiting. May be called from any thread.
     func wakeForView() {
-        if hasOfferedView.load(ordering: .relaxed) { submit { _, _ in } }
+        if hasOfferedView.load(ordering: .relaxed) { submit(as: .metadata) { _, _ in } }
     }
 
     private func adoptView() {
@@ -279,7 +345,7 @@ final class LoopShell: @unchecked Sendable {
         eventLoop.scheduleTask(in: .seconds(1)) { [self] in
             let due = unswept
             unswept = []
-            for id in due { handlers[id]?.sweep() }
+            step(.connections) { for id in due { handlers[id]?.sweep() } }
         }
     }
 
@@ -288,6 +354,8 @@ final class LoopShell: @unchecked Sendable {
     func report(to fold: MetricsAggregator) {
         execute { [self] in
             let now = clock.monotonicNs
+            steps.begin(.task(.metrics), now: now)
+            defer { endStep() }
             let busy = Clock.threadTime
             var report = core.report(now: now)
             let start = cpuTimes.windowStart(current: busy, now: now)
@@ -308,11 +376,13 @@ final class LoopShell: @unchecked Sendable {
     /// Executes all effects, flushes the queued responses and schedules the timer.
     func drain() {
         if progress.eventStart == 0 { progress.beginEvent(now: clock.monotonicNs) }
+        if !steps.isRunning { steps.begin(.task(.responses), now: clock.monotonicNs) }
         carryOut()
         guard !isDraining else { return }
         flush()
         progress.endEvent()
         scheduleTimer()
+        endStep()
         guard core.appendMark != appendMark else { return }
         appendMark = core.appendMark
         maintenance.request(.afterLogChange)
@@ -370,7 +440,7 @@ final class LoopShell: @unchecked Sendable {
             node.wake(tickets, except: core.index)
         // See `requestFlushes`.
         case .flush: break
-        case .controller(let job): node.submit(job)
+        case .controller(let job): node.submit(job, as: work(of: job.ticket))
         case .background(let job): node.submit(job)
         case .tiering(let job): node.submit(job)
         case .warm(let slices, let ticket): node.warm(slices, ticket)
@@ -409,15 +479,19 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
+    /// The shortest delay of the timer, in ns. NIO runs all tasks that are due before it polls the
+    /// sockets again, so the slices of a long task would otherwise run without a break.
+    private static let minTimerNs: Int64 = 50_000
+
     private func scheduleTimer() {
         guard let next = core.nextDeadline, next < timerInstant else { return }
         timer?.cancel()
         timerInstant = next
-        let delay = max(0, next - clock.now.monotonicNs)
+        let delay = max(Self.minTimerNs, next - clock.now.monotonicNs)
         timer = eventLoop.scheduleTask(in: .nanoseconds(delay)) { [self] in
             timer = nil
             timerInstant = .max
-            core.timersDue(now: beginEvent())
+            core.timersDue(now: beginEvent(.task(.timers)))
             drain()
         }
     }

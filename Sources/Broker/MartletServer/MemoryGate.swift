@@ -30,12 +30,18 @@ final class MemoryGate: @unchecked Sendable {
         _ connection: ConnectionID, _ bytes: Int, receiving frame: MemoryBudget.Frame?,
         on loop: LoopShell
     ) {
-        let orders = lock.withLock {
+        let (orders, reachedLimit) = lock.withLock {
+            let wasShort = budget.isShort
             owners[connection] = bytes > 0 ? loop : nil
             let orders = budget.holds(
                 connection, bytes, receiving: frame, now: clock.now.monotonicNs)
             short.store(budget.isShort, ordering: .relaxed)
-            return addressed(orders)
+            return (addressed(orders), budget.isShort && !wasShort ? budget.limit : nil)
+        }
+        if let reachedLimit {
+            let effect = "connections wait for memory before their next large request"
+            log.report(
+                .limit(.reached(key: "martlet.memory.max", value: reachedLimit, effect: effect)))
         }
         deliver(orders)
         if isShort { maintenance.request(.stalls) }

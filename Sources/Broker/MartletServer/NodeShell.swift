@@ -35,6 +35,7 @@ final class NodeShell: @unchecked Sendable {
     private(set) var loops: [LoopShell] = []
     private var flushers: [String: FlushThread] = [:]
     private var controllerThread: ControllerThread?
+    private let controllerSteps: StepHistory
     /// `nil` on a node without a remote store.
     private var tiering: TieringThread?
     /// The controller's connections to other nodes, which the first event loop serves.
@@ -53,6 +54,7 @@ final class NodeShell: @unchecked Sendable {
     var securityConfig: BrokerConfig? { security.config }
     /// The metrics that the node's threads report.
     let fold = MetricsAggregator()
+    let lags = LagMonitor()
     private let clients: ClientListeners
     /// Called at most once, when the node fails fatally.
     private let nodeFailed: @Sendable (String) -> Void
@@ -65,6 +67,7 @@ final class NodeShell: @unchecked Sendable {
         nodeFailed: @escaping @Sendable (String) -> Void
     ) {
         self.clients = clients
+        controllerSteps = StepHistory(thread: "controller") { log.report($0) }
         self.peerFaults = PeerFaults(log)
         self.maintenance = maintenance
         self.certificateChecks = CertificateChecks(security.certificates, log)
@@ -122,8 +125,9 @@ final class NodeShell: @unchecked Sendable {
             eventLoop: eventLoops[0], clock: clock, settings: peers, certificates: certificates)
         controllerPeers?.answered = { [self] id, outcome in
             peerResponded(outcome)
-            onController { $0.peerResponded(id, outcome) }
+            onController(as: .nodeResponse) { $0.peerResponded(id, outcome) }
         }
+        controllerPeers?.inStep = { [unowned loop = loops[0]] in loop.step(.nodeResponse, $0) }
     }
 
     /// Watches the event loops from `eventLoop`, which is not one of them.
@@ -159,7 +163,7 @@ final class NodeShell: @unchecked Sendable {
             TieringThread(view: view, stores: stores, pool: pool) { [self] in carryOut($0) }
         }
         controllerThread = ControllerThread(
-            controller, removalInterval: intervals.deletions,
+            controller, removalInterval: intervals.deletions, stepHistory: controllerSteps,
             carryOut: { [self] in carryOut($0) })
         lock.withLock { isStarted = true }
         tiering?.start(environment)
@@ -216,10 +220,16 @@ final class NodeShell: @unchecked Sendable {
 
     /// Returns the current metrics of the node's threads, partitions and groups. Blocks briefly
     /// while the threads report.
-    func metrics(_ scheme: NamingScheme, listeners: [String]) -> [MetricFamily] {
+    func metrics(
+        _ scheme: NamingScheme, _ detail: MetricsDetail, listeners: [String]
+    ) -> [MetricFamily] {
+        let groups = lags.scrape(view, detail) { loops[0].submit($0) }
+        maintenance.request(.groupLag)
         refresh(metricsSources)
-        defer { maintenance.request(.groupLag) }
-        return fold.metrics(view, scheme, listeners: listeners)
+        let threads = loops.map(\.stepHistory) + [controllerSteps]
+        return fold.metrics(view, groups, scheme, detail, listeners: listeners)
+            + StepHistory.families(of: threads, now: clock.monotonicNs)
+            + view.itemFamilies(memoryBytes: ControlGroup.usableMemory, now: clock.now)
     }
 
     /// Returns whether the node is the active controller or in contact with it. Blocks briefly
@@ -247,16 +257,8 @@ final class NodeShell: @unchecked Sendable {
     }
 
     /// Samples the end offsets of the partitions that groups consume, on this and other brokers,
-    /// for the consumer lag metrics. Returns whether there are any.
-    func sampleGroupLag() -> Bool {
-        let (questions, hasAny) = fold.sampleGroupLag(view)
-        for question in questions {
-            loops[0].submit { [fold] core, now in
-                core.ask(question, now: now) { fold.take($0, now: $1) }
-            }
-        }
-        return hasAny
-    }
+    /// for the consumer lag metrics. Returns whether to do so again even if no log changes.
+    func sampleGroupLag() -> Bool { lags.sample(view) { loops[0].submit($0) } }
 
     // MARK: Event loop effects
 
@@ -265,11 +267,11 @@ final class NodeShell: @unchecked Sendable {
         guard !tickets.isEmpty else { return }
         if loops.count == 1 {
             guard index == nil else { return }
-            return loops[0].submit { $0.woken(tickets, now: $1) }
+            return loops[0].submit(as: .delayedRequests) { $0.woken(tickets, now: $1) }
         }
         for (number, loop) in loops.enumerated() where index != Int32(number) {
             let own = tickets.filter { $0.loop == Int32(number) }
-            if !own.isEmpty { loop.submit { $0.woken(own, now: $1) } }
+            if !own.isEmpty { loop.submit(as: .delayedRequests) { $0.woken(own, now: $1) } }
         }
     }
 
@@ -280,7 +282,9 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    func submit(_ job: ControllerJob) { controllerThread?.submit(job: job) }
+    func submit(_ job: ControllerJob, as work: StepWork = .task(.other)) {
+        controllerThread?.submit(job: job, as: work)
+    }
 
     func submit(_ job: TieringJob) { tiering?.submit { $0.submit(job, now: $1) } }
 
@@ -331,16 +335,16 @@ final class NodeShell: @unchecked Sendable {
 
     /// Completes a delayed request or a callback with `result`, on its loop.
     func complete(_ ticket: WaitTicket, _ result: WaitResult) {
-        loops[Int(ticket.loop)].submit { core, now in
-            core.completed(ticket, with: result, now: now)
-        }
+        loops[Int(ticket.loop)].complete(ticket, result)
     }
 
     // MARK: Controller effects
 
     /// Runs `work` on the controller's thread.
-    func onController(_ work: @escaping @Sendable (NodeController) -> Void) {
-        controllerThread?.submit(work)
+    func onController(
+        as task: StepTask = .other, _ work: @escaping @Sendable (NodeController) -> Void
+    ) {
+        controllerThread?.submit(as: task, work)
     }
 
     /// Executes the effects of a periodic maintenance task: wakes delayed requests, requests
@@ -458,7 +462,7 @@ final class NodeShell: @unchecked Sendable {
     private func submit(_ job: DiskJob) {
         pool.submit { [self] _ in
             let result = job.run()
-            onController { [self] controller in
+            onController(as: .diskResult) { [self] controller in
                 controller.finished(result)
                 requestMoves()
             }
@@ -485,6 +489,6 @@ final class NodeShell: @unchecked Sendable {
     }
 
     private func submit(_ task: CoordinatorTask) {
-        loops[0].submit { core, now in core.run(task, now: now) }
+        loops[0].submit(as: .coordinators) { core, now in core.run(task, now: now) }
     }
 }

@@ -28,6 +28,8 @@ final class PeerShell: @unchecked Sendable {
     /// Called on the event loop with the outcome of every request. Must be set before the first
     /// request.
     var answered: (UInt64, PeerOutcome) -> Void = { _, _ in }
+    /// Runs the handling of received bytes, so that the event loop can measure it as one step.
+    var inStep: (() -> Void) -> Void = { $0() }
 
     /// A connection's read buffer starts at 2 KiB and doubles whenever a read fills it, so a quiet
     /// connection needs little memory.
@@ -101,8 +103,10 @@ final class PeerShell: @unchecked Sendable {
     }
 
     fileprivate func received(_ bytes: RawSpan, on id: PeerConnectionID) {
-        core.received(bytes, on: id, now: clock.now)
-        drain()
+        inStep {
+            core.received(bytes, on: id, now: clock.now)
+            drain()
+        }
     }
 
     fileprivate func receive(

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaText
 import KafkaWire
 import NodeStatus
 
@@ -16,10 +17,12 @@ package struct ShareReport {
 
 /// The metrics of the share-partitions that a node leads, and of its share sessions (KIP-1103).
 extension ShareRegistry {
-    /// Returns every metric with its samples.
-    package func families(now: ClockReading) -> [MetricFamily] {
+    /// Returns every metric with its samples. A summary keeps the blocking offsets, which exist
+    /// only for the share-partitions that are held up.
+    package func families(_ detail: MetricsDetail, now: ClockReading) -> [MetricFamily] {
         let reports = cells(of: nil).compactMap { $0.report(now: now) }
-        return sessionFamilies() + deliveryFamilies(reports) + [blockingOffsets(reports)]
+        let delivery = detail == .full ? deliveryFamilies(reports) : backlogFamilies(reports)
+        return sessionFamilies() + delivery + [blockingOffsets(reports)]
     }
 
     private func sessionFamilies() -> [MetricFamily] {
@@ -105,6 +108,36 @@ extension ShareRegistry {
             MetricFamily(
                 own("load_seconds"), .gauge, "Time that loading the share-partition took.", rows,
                 reports.map { Double($0.loadMs) / 1000 }),
+        ]
+    }
+
+    /// Returns the backlog of each group in each topic.
+    private func backlogFamilies(_ reports: [ShareReport]) -> [MetricFamily] {
+        var rows = LabelTable()
+        var topics: [[SharePartitionStatus]] = []
+        for (group, own) in UTF8Dictionary(grouping: reports, by: \.group).sortedByKey() {
+            let byTopic = UTF8Dictionary(grouping: own.map(\.status), by: \.topic)
+            for (topic, partitions) in byTopic.sortedByKey() {
+                rows.add([("group", group), ("topic", topic)])
+                topics.append(partitions)
+            }
+        }
+        func sum(
+            _ name: String, _ help: String, _ value: (SharePartitionStatus) -> some BinaryInteger
+        ) -> MetricFamily {
+            let sums: [Int] = topics.map { $0.reduce(0) { $0 + Int(value($1)) } }
+            return MetricFamily(MetricName("martlet_share_\(name)"), .gauge, help, rows, sums)
+        }
+        let ages: [Double] = topics.map { Double($0.map(\.oldestAgeMs).max() ?? 0) / 1000 }
+        return [
+            sum("ready_records", "Records that can be delivered now.") { $0.ready },
+            sum("waiting_records", "Records that wait for a time or a key.") { $0.waiting },
+            sum("pending_dead_letters", "Dead letters that are not written yet.") {
+                $0.deadLettersPending
+            },
+            MetricFamily(
+                MetricName("martlet_share_oldest_record_age_seconds"), .gauge,
+                "Age of the oldest unfinished record.", rows, ages),
         ]
     }
 

@@ -68,6 +68,9 @@ package final class ShareRegistry: @unchecked Sendable {
         return found.sorted { $0.key < $1.key }
     }
 
+    /// Whether `martlet.share.memory.max` is reached.
+    package var isMemoryShort: Bool { lock.locked { memoryBytes >= maxMemoryBytes } }
+
     /// Adds `bytes`, which may be negative, to the memory in use. Returns the new total.
     @discardableResult func charge(_ bytes: Int) -> Int {
         lock.locked {

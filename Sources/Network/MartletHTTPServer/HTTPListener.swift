@@ -45,8 +45,18 @@ package final class HTTPListener: Sendable {
         logger: Logger, reportFailure: @escaping @Sendable (_ request: String, any Error) -> Void
     ) throws {
         try socket.listen()
+        let open = HTTPConnections { [port = socket.port] count in
+            logger.warning(
+                """
+                The HTTP listener on port \(port) has \(count) connections, the most that the \
+                limit of open files allows, and closes the least recently used one for each new \
+                one. Raise that limit, or look for a client that leaks connections
+                """)
+        }
         let http = HTTP1Channel(
             responder: { request, writer, channel in
+                open.requestStarted(on: channel)
+                defer { open.requestEnded(on: channel) }
                 let context = BasicRequestContext(
                     source: ApplicationRequestContextSource(channel: channel, logger: logger))
                 let response: Response
@@ -67,7 +77,7 @@ package final class HTTPListener: Sendable {
             channel = try ServerBootstrap(group: group)
                 .childChannelOption(.allowRemoteHalfClosure, value: true)
                 .childChannelInitializer { [executors, connections] channel in
-                    guard ConnectionBudget.shared.admit(channel) else { return channel.close() }
+                    if let replaced = open.admit(channel) { Self.drop(replaced) }
                     if let tls {
                         do {
                             try channel.pipeline.syncOperations.addHandler(
@@ -85,6 +95,17 @@ package final class HTTPListener: Sendable {
             for executor in executors.values { executor.detach() }
             try? group.syncShutdownGracefully()
             throw error
+        }
+    }
+
+    /// Closes a connection without waiting for the peer to confirm the end of a TLS session.
+    private static func drop(_ channel: any Channel) {
+        channel.eventLoop.execute {
+            let pipeline = channel.pipeline.syncOperations
+            guard let tls = try? pipeline.context(handlerType: NIOSSLServerHandler.self) else {
+                return channel.close(promise: nil)
+            }
+            tls.close(promise: nil)
         }
     }
 

@@ -73,13 +73,15 @@ mc_status mc_inflate(const void *bytes, size_t count, size_t limit, mc_buffer *o
     return run(-15, bytes, count, limit, out);
 }
 
-mc_status mc_gzip_compress(const void *bytes, size_t count, int level, mc_buffer *out) {
+static mc_status deflate_all(
+    int window, int flush, const void *bytes, size_t count, int level, mc_buffer *out) {
     z_stream stream;
     memset(&stream, 0, sizeof stream);
     if (count > UINT_MAX / 2) return MC_FAILED;
-    if (deflateInit2(&stream, level, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY) != Z_OK)
+    if (deflateInit2(&stream, level, Z_DEFLATED, window, 8, Z_DEFAULT_STRATEGY) != Z_OK)
         return MC_FAILED;
-    uLong bound = deflateBound(&stream, (uLong)count);
+    // The bound does not include the empty block that ends a Z_SYNC_FLUSH.
+    uLong bound = deflateBound(&stream, (uLong)count) + 16;
     mc_status status = mc_buffer_reserve(out, bound, MC_LARGEST);
     if (status == MC_OK) {
         stream.next_in = (Bytef *)bytes;
@@ -87,9 +89,19 @@ mc_status mc_gzip_compress(const void *bytes, size_t count, int level, mc_buffer
         stream.next_out = out->bytes + out->count;
         stream.avail_out = part(out->capacity - out->count);
         uInt room = stream.avail_out;
-        if (deflate(&stream, Z_FINISH) != Z_STREAM_END) status = MC_FAILED;
+        int result = deflate(&stream, flush);
+        if (flush == Z_FINISH ? result != Z_STREAM_END : result != Z_OK || stream.avail_out == 0)
+            status = MC_FAILED;
         out->count += room - stream.avail_out;
     }
     deflateEnd(&stream);
     return status;
+}
+
+mc_status mc_gzip_compress(const void *bytes, size_t count, int level, mc_buffer *out) {
+    return deflate_all(15 + 16, Z_FINISH, bytes, count, level, out);
+}
+
+mc_status mc_deflate_blocks(const void *bytes, size_t count, int level, mc_buffer *out) {
+    return deflate_all(-15, Z_SYNC_FLUSH, bytes, count, level, out);
 }

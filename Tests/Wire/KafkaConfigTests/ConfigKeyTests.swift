@@ -59,7 +59,8 @@ import Testing
         let words = name.components(separatedBy: ".")
         var identifier = words[0]
         for word in words.dropFirst() {
-            let capitals = ["id", "io", "ip", "isr", "url"].contains(word) ? word.count : 1
+            let acronyms = ["id": 2, "ids": 2, "io": 2, "ip": 2, "isr": 3, "url": 3]
+            let capitals = acronyms[word, default: 1]
             identifier += word.prefix(capitals).uppercased() + word.dropFirst(capitals)
         }
         return identifier

@@ -25,7 +25,9 @@ import Testing
     @Test func countsAreThoseOfApacheKafka() {
         #expect(TopicConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 37)
         #expect(TopicConfigs.all.filter { !$0.isInternal }.count == 36)
-        let own = (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.remoteStore).count
+        let own =
+            (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.remoteStore).count
+            + BrokerConfigs.limits.count
         #expect(BrokerConfigs.all.count == 381 + own + TableConfigs.node.count)
         #expect(GroupConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 27)
     }

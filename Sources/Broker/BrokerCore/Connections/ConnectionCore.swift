@@ -18,6 +18,8 @@ final class ConnectionCore {
     let login: SaslAuthenticator?
     /// The software name and version that the client reported (ApiVersions 3 and later).
     var software: (name: String, version: String)?
+    /// The client id of the latest request.
+    var clientID: String?
     /// The id and epoch of the broker that sends BrokerHeartbeat requests over this connection.
     var broker: (id: Int32, epoch: Int64)?
     /// When bytes were last received or a request was last seen in flight (monotonic, ns).

@@ -24,6 +24,7 @@ public final class OutgoingResponse {
     ) throws(WireError) {
         self.slices = slices
         var writer = WireWriter(capacity: capacity)
+        writer.maxArrayElements = WireLimits.responseArrayElements
         writer.write(Int32(0))
         let headerVersion = context.apiKey.responseHeaderVersion(for: context.apiVersion)
         try ResponseHeader(correlationID: context.correlationID)
@@ -42,6 +43,24 @@ public final class OutgoingResponse {
         }
     }
 
+    /// Encodes `message` with the client's throttle time, in the envelope of a forwarded request.
+    static func encoding(
+        _ message: some KafkaMessage, to context: RequestContext
+    ) throws(WireError) -> OutgoingResponse {
+        if context.throttleMs > 0, var reported = message as? any ThrottledResponse,
+            reported.throttleTimeMs < context.throttleMs
+        {
+            reported.throttleTimeMs = context.throttleMs
+            var context = context
+            context.throttleMs = 0
+            return try encoding(reported, to: context)
+        }
+        guard let envelope = context.envelope else {
+            return try OutgoingResponse(message, to: context)
+        }
+        return try OutgoingResponse(message, to: context, in: envelope)
+    }
+
     /// A response that another node has encoded, header included.
     init(encoded bytes: [UInt8]) {
         slices = []
@@ -58,4 +77,17 @@ public final class OutgoingResponse {
     }
     /// The positions in the encoded response at which records from log files are inserted.
     public var splices: [Splice] { writer.splices }
+}
+
+/// A response that an I/O thread has encoded, on its way to the event loop.
+struct EncodedResponse: @unchecked Sendable {
+    // Sendable: the I/O thread keeps no reference to the response.
+    let response: Result<OutgoingResponse, WireError>
+    /// The errors of the response and its items, for the metrics.
+    let errorCodes: [Int16]
+
+    init(_ message: any KafkaMessage, to context: RequestContext) {
+        response = Result { () throws(WireError) in try .encoding(message, to: context) }
+        errorCodes = (message as? any ErrorCodeResponse)?.errorCodes.filter { $0 != 0 } ?? []
+    }
 }

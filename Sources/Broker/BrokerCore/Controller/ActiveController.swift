@@ -6,6 +6,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
+import PartitionCells
 
 /// This node's role as the active controller for one epoch. It makes decisions against the metadata
 /// as it will be once all appended records are committed.
@@ -32,6 +33,16 @@ final class ActiveController {
         let message: any KafkaMessage
         let sink: ResponseSink
     }
+    /// A large request that has steps left, or a request that waits behind one.
+    private struct Unfinished {
+        /// The high watermark at which the next step may run, so that the followers keep up.
+        var required = Offset.zero
+        let request: any ControllerRequest
+        let context: DecisionContext
+        let sink: ResponseSink
+        /// `nil` until the request has started.
+        var steps: RequestSteps?
+    }
 
     /// Makes decisions against the metadata, including all appended records.
     private(set) var decider: Controller
@@ -48,6 +59,7 @@ final class ActiveController {
     private var random: SplitMix64
     private var changes = Deque<Change>()
     private var held = Deque<Held>()
+    private var unfinished = Deque<Unfinished>()
     /// The DeleteTopics responses that wait for their topics, until a monotonic ms (ADR 84).
     private var deletions: [(held: Held, response: DeleteTopicsResponse, untilMs: Int64)] = []
     /// Whether this node has a remote store of its own.
@@ -55,6 +67,7 @@ final class ActiveController {
     /// The error that stopped writes to the metadata log. It is fatal for the node.
     private(set) var fault: QuorumError?
     let report: @Sendable (NodeEvent) -> Void
+    let items: ItemLedger
     /// Whether the metadata has changed since the last check for internal topics that need more
     /// replicas.
     private var mayGrowTopics = true
@@ -84,6 +97,7 @@ final class ActiveController {
         self.quorum = quorum
         self.random = random
         report = environment.report
+        items = environment.items
         hasStore = environment.stores.own != nil
         refreshKRaftVersion()
         elections.schedule(decider, now: now)
@@ -226,7 +240,34 @@ final class ActiveController {
     func respond(
         _ request: any ControllerRequest, _ context: DecisionContext, for sink: ResponseSink
     ) {
-        let message = request.response(by: self, context)
+        let work = Unfinished(request: request, context: context, sink: sink)
+        // A client may pipeline requests that depend on each other, so they keep their order.
+        guard unfinished.isEmpty || request.keepsClusterAvailable else {
+            return unfinished.append(work)
+        }
+        runStep(of: work)
+    }
+
+    /// Whether `continueRequest` has work.
+    var hasDueStep: Bool { unfinished.first.map { $0.required <= quorum.highWatermark } ?? false }
+
+    /// Runs the next step of the oldest unfinished request. Requires `hasDueStep`.
+    func continueRequest() { runStep(of: unfinished.removeFirst()) }
+
+    private func runStep(of work: consuming Unfinished) {
+        let request = work.request
+        work.steps = work.steps ?? request.steps(for: decider, work.context)
+        guard let steps = work.steps else {
+            return hold(request.response(by: self, work.context), to: request, for: work.sink)
+        }
+        if let message = steps(self) { return hold(message, to: request, for: work.sink) }
+        work.required = endOffset
+        unfinished.prepend(work)
+    }
+
+    private func hold(
+        _ message: any KafkaMessage, to request: any ControllerRequest, for sink: ResponseSink
+    ) {
         let next = Held(required: endOffset, request: request, message: message, sink: sink)
         guard let request = request as? DeleteTopicsRequest,
             let response = message as? DeleteTopicsResponse, decider.awaitsDeletions(in: response)
@@ -281,5 +322,6 @@ final class ActiveController {
             rejected.append((next.sink, next.request.errorResponse(error)))
         }
         return rejected
+            + exchange(&unfinished, with: []).map { ($0.sink, $0.request.errorResponse(error)) }
     }
 }

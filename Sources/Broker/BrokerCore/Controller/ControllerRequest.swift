@@ -17,6 +17,38 @@ protocol ControllerRequest: RejectableRequest {
     /// Handles the request and returns the response to send once all records that the active
     /// controller has appended so far are committed.
     func response(by active: ActiveController, _ context: DecisionContext) -> Response
+    /// Returns the steps that replace `response` for a large request, or `nil` if it needs none.
+    func steps(for controller: Controller, _ context: DecisionContext) -> RequestSteps?
+}
+
+/// Does a bounded part of a request's work with each call. The last call returns the response.
+typealias RequestSteps = (ActiveController) -> (any KafkaMessage)?
+
+extension ControllerRequest {
+    func steps(for controller: Controller, _ context: DecisionContext) -> RequestSteps? { nil }
+
+    /// Whether this is a node's own request, which never waits for the steps of a large one.
+    var keepsClusterAvailable: Bool {
+        switch Self.apiKey {
+        case .brokerHeartbeat, .brokerRegistration, .controllerRegistration, .alterPartition,
+            .assignReplicasToDirs, .allocateProducerIDs:
+            true
+        default: false
+        }
+    }
+}
+
+extension ControllerRequest where Self: DivisibleRequest {
+    func steps(for controller: Controller, _ context: DecisionContext) -> RequestSteps? {
+        guard var rest = slices(for: controller)?[...] else { return nil }
+        var merged = Response()
+        return { active in
+            if let next = rest.popFirst() {
+                Self.merge(next.response(by: active, context), into: &merged)
+            }
+            return rest.isEmpty ? merged : nil
+        }
+    }
 }
 
 extension RejectableRequest {

@@ -54,7 +54,7 @@ final class ControllerRole {
         let isSelf = leader == context.options.nodeID
         if !isSelf || active?.epoch != epoch { resign(.notController) }
         guard isSelf, active == nil else { return false }
-        metadata.indexReplicas()
+        metadata.indexForDecisions()
         let activated = ActiveController(
             committed: metadata.controller, quorum: quorum,
             random: SplitMix64(seed: context.random.next()),

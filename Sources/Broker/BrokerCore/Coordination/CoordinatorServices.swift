@@ -21,11 +21,20 @@ protocol CoordinatorServices: RequestServices {
         _ operation: (Machine, Caller, ClockReading) -> Void
     )
 
-    /// Runs an operation on each of several coordinator partitions (shards) and responds with the
-    /// result of `merge`, which receives the partial responses in the order of `parts`.
-    func gather<Machine>(
-        _ context: RequestContext, _ parts: [GatheredPart<Machine>],
-        merge: @escaping ([any KafkaMessage]) -> any KafkaMessage
+    /// Runs a coordinator operation for each item, in slices, and responds with the result of
+    /// `merge`, which receives the partial responses in the order of `items`.
+    func gather<Item, Machine>(
+        _ items: [Item], _ context: RequestContext, part: @escaping (Item) -> GatheredPart<Machine>,
+        merge: @escaping @Sendable ([any KafkaMessage], BrokerView) -> any KafkaMessage
+    )
+
+    /// Lists the items of all active shards, in slices. `response` receives them in the order of
+    /// their ids, or the error of a shard that is loading or cannot commit.
+    func list<Machine, Item: Sendable>(
+        _ cells: [Int32: ShardCell<Machine>], _ context: RequestContext,
+        id: @escaping @Sendable (Item) -> String,
+        page: @escaping (Machine, ClockReading, inout Sweep, inout WorkBudget) -> [Item],
+        response: @escaping @Sendable (Result<[Item], KafkaError>, BrokerView) -> any KafkaMessage
     )
 
     /// Adds partitions to a transaction, or verifies that they belong to it, through the local

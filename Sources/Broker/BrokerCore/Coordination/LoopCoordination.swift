@@ -23,26 +23,6 @@ extension BrokerLoop: CoordinatorServices {
         if let failure { completed(ticket, message: failed(failure), now: context.now) }
     }
 
-    func gather<Machine>(
-        _ context: RequestContext, _ parts: [GatheredPart<Machine>],
-        merge: @escaping ([any KafkaMessage]) -> any KafkaMessage
-    ) {
-        guard !parts.isEmpty else { return respond(merge([]), to: context) }
-        let results = ScatterGather(count: parts.count, merge: merge)
-        for (index, part) in parts.enumerated() {
-            let ticket = delayed.add(context, kind: .part(results, index))
-            let failure =
-                switch part.cell {
-                case .success(let cell):
-                    cell.run(on: self, now: context.now) { machine, now in
-                        part.operation(machine, ticket, now)
-                    }
-                case .failure(let error): error
-                }
-            if let failure { completed(ticket, message: part.failed(failure), now: context.now) }
-        }
-    }
-
     func join(
         _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
@@ -174,7 +154,10 @@ extension BrokerLoop: CoordinatorServices {
     /// Resumes a coordinator shard on this event loop at `instant` (monotonic ms), to run its
     /// timers.
     func resume<Machine>(_ shard: ShardCell<Machine>, atMs instant: Int64) {
-        delayed.resume(shard, at: instant * 1_000_000)
+        // The timers of many shards can be due together, so each takes its turn as a slice.
+        _ = delayed.whenWoken(orAt: instant * 1_000_000) { loop, _ in
+            loop.delayed.slices.append(shard.timersDue)
+        }
     }
 
     /// Runs a coordinator task on this event loop, such as activating a coordinator whose log has

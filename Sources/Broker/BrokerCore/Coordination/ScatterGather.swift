@@ -1,6 +1,4 @@
-import KafkaCoordinators
 import KafkaProtocol
-import KafkaWire
 
 /// Collects the results of the parts of one request and merges them into its response.
 final class ScatterGather<Part> {
@@ -25,15 +23,4 @@ final class ScatterGather<Part> {
         missing -= 1
         return response
     }
-}
-
-/// The work that one coordinator partition (shard) does for a request that spans several, such as
-/// ListGroups.
-struct GatheredPart<Machine: HostedMachine> {
-    /// The coordinator shard that runs this part, or the reason why none can, such as
-    /// NOT_COORDINATOR or an authorization error.
-    var cell: Result<ShardCell<Machine>, KafkaError>
-    /// Builds the partial response for an operation that did not run or was lost.
-    var failed: (KafkaError) -> any KafkaMessage
-    var operation: (Machine, Caller, ClockReading) -> Void
 }

@@ -90,22 +90,28 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         return shard.read(body)
     }
 
+    /// Sends the responses whose writes have been committed.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         let outcome = locked(loop, now) { outcome in
-            // Clear the registered high watermark wait and an expired timer. `locked` registers
-            // them again if the coordinator still needs them.
+            // `locked` registers the wait again if the coordinator still needs it.
+            awaited = nil
+            guard shard.isActive else { return }
+            outcome.output = shard.committed(upTo: outcome.log.highWatermark)
+        }
+        deliver(outcome, on: loop, now)
+    }
+
+    /// Runs one slice of the machine's timers, and fails the responses that have waited too long.
+    func timersDue(on loop: BrokerLoop, now: ClockReading) {
+        let outcome = locked(loop, now) { outcome in
+            // `locked` registers both again if the coordinator still needs them.
             awaited = nil
             if let due = armed, due <= now.monotonicMs { armed = nil }
-            guard shard.isActive else { return }
-            let due = shard.nextDeadline.map { $0 <= now.monotonicMs } ?? false
-            if due {
-                let expiryMs = loop.view.expiryTime(of: partition, now)
-                outcome.output = shard.run(&outcome.log, now: now) {
-                    $0.adopt(loop.view)
-                    $0.timersDue(now, expiryMs: expiryMs)
-                }
-            } else {
-                outcome.output = shard.committed(upTo: outcome.log.highWatermark)
+            guard let due = shard.nextDeadline, due <= now.monotonicMs else { return }
+            let expiryMs = loop.view.expiryTime(of: partition, now)
+            outcome.output = shard.run(&outcome.log, now: now) {
+                $0.adopt(loop.view)
+                $0.timersDue(now, expiryMs: expiryMs)
             }
             outcome.output.replies += shard.takeOverdue(now: now)
         }

@@ -176,9 +176,10 @@ extension BrokerLoop {
         _ operations: [ShareStateOperation], now: ClockReading,
         then: @escaping ([ShareStateOutcome], ClockReading) -> Void
     ) {
+        // All calls are routed at once, so that they share the requests below.
         collect(
-            operations, now: now,
-            start: { operation, done in
+            operations, cost: 0, now: now,
+            start: { [unowned self] operation, now, done in
                 let call = ShareStateCall(operation, now: now) {
                     done(ShareStateOutcome(operation.key, $0), $1)
                 }

@@ -37,25 +37,6 @@ protocol ShareServices: CoordinatorServices {
     )
 }
 
-/// Starts work for each item, and passes all results to `then` in the order of the items. `start`
-/// must call its callback exactly once.
-func collect<Item, Value>(
-    _ items: [Item], now: ClockReading,
-    start: (Item, @escaping (Value, ClockReading) -> Void) -> Void,
-    then: @escaping ([Value], ClockReading) -> Void
-) {
-    guard !items.isEmpty else { return then([], now) }
-    var values = [Value?](repeating: nil, count: items.count)
-    var missing = items.count
-    for (index, item) in items.enumerated() {
-        start(item) { value, now in
-            values[index] = .some(value)
-            missing -= 1
-            if missing == 0 { then(values.compactMap { $0 }, now) }
-        }
-    }
-}
-
 extension BrokerLoop: ShareServices {
     func afterCommit<Machine, Value: Sendable>(
         _ cell: ShardCell<Machine>?, now: ClockReading,
@@ -113,7 +94,8 @@ private final class EndOffsetLookup: Resumable {
                 }
             }
         }
-        collect(remote.sorted { $0.key < $1.key }, now: now) { item, done in
+        loop.collect(remote.sorted { $0.key < $1.key }, now: now) {
+            [unowned loop] item, now, done in
             loop.requestEndOffsets(of: item.value, from: BrokerID(item.key), now: now, then: done)
         } then: { [self, unowned loop] (results: [[TopicPartition: Int64]], now) in
             for result in results { ends.merge(result) { $1 } }

@@ -1,3 +1,4 @@
+import DequeModule
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
@@ -20,6 +21,9 @@ struct DelayedRequests {
     /// The requests sampled for latency metrics that were delayed since the last clock reading. The
     /// next reading becomes the start of their wait.
     private var parked: [PendingRequest] = []
+
+    /// The next slices of long tasks, in the order in which they run.
+    var slices = Deque<(BrokerLoop, ClockReading) -> Void>()
 
     /// - Parameter loop: the index of the event loop.
     init(loop: Int32) { self.loop = loop }
@@ -126,8 +130,8 @@ struct DelayedRequests {
 
     // MARK: Deadlines
 
-    /// The earliest deadline (monotonic, ns).
-    var nextDeadline: Int64? { deadlines.next }
+    /// The earliest deadline (monotonic, ns). A slice is always due.
+    var nextDeadline: Int64? { slices.isEmpty ? deadlines.next : 0 }
 
     /// The number of deadlines, including those of waiters that have completed.
     var deadlineCount: Int { deadlines.count }

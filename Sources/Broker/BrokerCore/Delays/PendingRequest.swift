@@ -9,9 +9,9 @@ final class PendingRequest {
         /// The request waits for the controller, a coordinator or a background job, which delivers
         /// the response through `BrokerLoop.completed`.
         case external
-        /// The request waits for several coordinator partitions. This entry receives the partial
-        /// response with the given index through `BrokerLoop.completed`.
-        case part(ScatterGather<any KafkaMessage>, Int)
+        /// The request waits for several coordinator partitions. This entry receives one partial
+        /// response through `BrokerLoop.completed`, and passes it to the closure.
+        case part((any KafkaMessage, ClockReading) -> Void)
     }
     var context: RequestContext
     let kind: Kind

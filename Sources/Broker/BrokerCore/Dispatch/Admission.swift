@@ -77,6 +77,7 @@ extension BrokerLoop {
         _ heldBytes: Int, _ now: ClockReading
     ) -> RequestContext {
         let slot = client.takeSlot()
+        client.clientID = header.clientID
         if heldBytes > 0 { emit(client.hold(heldBytes)) }
         return RequestContext(
             connection: client.id, listener: client.listener, serves: client.serves,

@@ -1,3 +1,4 @@
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaSecurity
@@ -62,6 +63,10 @@ protocol RequestServices: AnyObject {
         _ body: @escaping (Self) -> Void
     )
 
+    /// Calls `slice` at once, and then once in each turn of the loop, until it returns `true`. Each
+    /// call has a new budget, and the loop serves its connections in between.
+    func inSlices(now: ClockReading, _ slice: @escaping (inout WorkBudget, ClockReading) -> Bool)
+
     /// Runs `work` on the I/O threads and responds with its result.
     func inBackground(
         _ context: RequestContext, _ work: @escaping BackgroundJob.Work<any KafkaMessage>)
@@ -116,12 +121,6 @@ extension BrokerLoop: RequestServices {
         _ body: @escaping (BrokerLoop) -> Void
     ) {
         ReadableWait.start(cells, urgency, until: now.deadline(afterMs: maxWaitMs), on: self, body)
-    }
-
-    func inBackground(
-        _ context: RequestContext, _ work: @escaping BackgroundJob.Work<any KafkaMessage>
-    ) {
-        emit(.background(BackgroundJob(respondingTo: suspend(context), work)))
     }
 
     func inBackground<Value: Sendable>(

@@ -13,6 +13,8 @@ struct FetchSessions {
     typealias Opened = (session: FetchSession, isIncremental: Bool, keeps: Bool)
 
     private var cache: FetchSessionCache
+    /// Set when a client gets no session because the cache is full.
+    var wasFull = false
     /// The delayed fetch of each session that has one.
     private var polls: [Int32: WaitTicket] = [:]
     private var watches: [Int32: SessionWatch] = [:]
@@ -56,7 +58,10 @@ struct FetchSessions {
             guard !added.isEmpty,
                 let session = cache.create(
                     usesTopicIDs: usesIDs, isPrivileged: isFollower, now: now, using: &random)
-            else { return .success((.sessionless(added, usesTopicIDs: usesIDs), false, false)) }
+            else {
+                if !added.isEmpty { wasFull = true }
+                return .success((.sessionless(added, usesTopicIDs: usesIDs), false, false))
+            }
             // End any change tracking that an evicted session with the same id has left behind.
             endWatch(of: session.id, &delayed)
             session.update(with: added, forgetting: [])

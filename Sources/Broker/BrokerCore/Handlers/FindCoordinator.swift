@@ -33,11 +33,16 @@ private struct FindCoordinatorHandler {
                     "coordinator key type \(request.keyType) is not supported"), to: context)
         }
         let requested = keys(of: request, context)
-        let (rejected, error) = rejections(of: requested, in: topic, context)
-        let search = CoordinatorSearch(
-            topic: topic, keys: requested, refused: UTF8Set(rejected), refusal: error,
-            context: context)
-        guard loop.view.image.topics[topic.name] == nil, rejected.count < requested.count else {
+        guard loop.view.image.topics[topic.name] == nil else {
+            return loop.respond(to: context, work: requested.count) { view, permits in
+                CoordinatorSearch(topic, requested, context, permits).response(
+                    view.cluster(for: context))
+            }
+        }
+        let search = CoordinatorSearch(topic, requested, context) {
+            loop.allows($0, $1, $2, context, auditsDenial: $3)
+        }
+        if requested.allSatisfy(search.refused.contains) {
             return loop.respond(search.response(loop.view.cluster(for: context)), to: context)
         }
         let creation = CreateTopicsRequest(topics: [loop.view.controller.creation(of: topic)])
@@ -56,21 +61,6 @@ private struct FindCoordinatorHandler {
             return .response(search.response(cluster))
         }
         loop.onController(context, work)
-    }
-
-    /// Returns the keys that are denied or malformed, and their error.
-    private func rejections(
-        of keys: [String], in topic: InternalTopic, _ context: RequestContext
-    ) -> ([String], KafkaError) {
-        guard topic == .shareGroups else {
-            let resource: ACLResource = topic == .groups ? .group : .transactionalID
-            return (
-                keys.filter { !loop.allows(.describe, resource, $0, context) }, resource.refusal
-            )
-        }
-        return loop.allows(.clusterAction, .cluster, ACLResource.clusterName, context)
-            ? (keys.filter { SharePartitionKey($0) == nil }, .invalidRequest)
-            : (keys, .clusterAuthorizationFailed)
     }
 }
 
@@ -95,6 +85,26 @@ private struct CoordinatorSearch: Sendable {
     let refused: UTF8Set
     let refusal: KafkaError
     let context: RequestContext
+
+    init(
+        _ topic: InternalTopic, _ keys: [String], _ context: RequestContext,
+        _ permits: RequestServices.Permits
+    ) {
+        self.topic = topic
+        self.keys = keys
+        self.context = context
+        if topic != .shareGroups {
+            let resource: ACLResource = topic == .groups ? .group : .transactionalID
+            refused = UTF8Set(keys.filter { !permits(.describe, resource, $0, true) })
+            refusal = resource.refusal
+        } else if permits(.clusterAction, .cluster, ACLResource.clusterName, true) {
+            refused = UTF8Set(keys.filter { SharePartitionKey($0) == nil })
+            refusal = .invalidRequest
+        } else {
+            refused = UTF8Set(keys)
+            refusal = .clusterAuthorizationFailed
+        }
+    }
 
     func response(_ cluster: ClusterView) -> FindCoordinatorResponse {
         let found = keys.map { key in

@@ -1,4 +1,5 @@
 import KafkaConfig
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
@@ -25,12 +26,19 @@ private struct ListOffsetsHandler {
     unowned let loop: any RequestServices
 
     func listOffsets(_ request: ListOffsetsRequest, _ context: RequestContext) {
-        let lookups = request.topics.map { topic in
-            OffsetLookup(
+        loop.collect(request.topics, cost: 1, now: context.now) { topic, now, done in
+            let lookup = OffsetLookup(
                 topic: topic, found: loop.topic(named: topic.name, for: .describe, context),
                 view: loop.view, readCommitted: request.isolationLevel == 1,
                 replicaID: request.replicaID, version: context.apiVersion)
+            done(lookup, now)
+        } then: { lookups, now in
+            prepare(lookups, timeoutMs: Int64(request.timeoutMs), context.at(now))
         }
+    }
+
+    /// Waits until the ends of the logs are known, and then responds.
+    private func prepare(_ lookups: [OffsetLookup], timeoutMs: Int64, _ context: RequestContext) {
         loop.whenReadable(
             lookups.flatMap(\.endDependentCells), .required, maxWaitMs: ReadableWait.maxWaitMs,
             now: context.now
@@ -40,13 +48,14 @@ private struct ListOffsetsHandler {
                 lookup.topic.partitions.compactMap { lookup.found[$0.partitionIndex] }
             }
             loop.whenSourcesPolled(cells, now: context.now) {
-                consultStore(lookups, timeoutMs: Int64(request.timeoutMs), context)
+                consultStore(lookups, timeoutMs: timeoutMs, context)
             }
         }
     }
 
     private func respond(_ lookups: [OffsetLookup], _ context: RequestContext) {
-        guard lookups.contains(where: \.readsLog) else {
+        let count = lookups.reduce(0) { $0 + $1.topic.partitions.count }
+        guard count > WorkBudget.slice || lookups.contains(where: \.readsLog) else {
             return loop.respond(
                 ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
         }

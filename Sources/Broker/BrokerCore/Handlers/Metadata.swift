@@ -68,8 +68,8 @@ private struct MetadataHandler {
             maxTopics: Self.maxInlineTopics, maxPartitions: Self.maxInlinePartitions, request,
             version: version)
         // With an audit log, authorize on the event loop, which audits each grant only once for a
-        // connection.
-        if isLarge, view.audit == nil {
+        // connection, unless there are more topics than it remembers.
+        if isLarge, view.audit == nil || view.image.topics.count > Grants.limit {
             return loop.inBackground(context) { _ in
                 let outline = cluster.outline(of: request, version: version) {
                     !rejected.contains($0)

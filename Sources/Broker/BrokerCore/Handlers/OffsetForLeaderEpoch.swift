@@ -18,29 +18,31 @@ private struct OffsetForLeaderEpochHandler {
     func offsetForLeaderEpoch(_ request: OffsetForLeaderEpochRequest, _ context: RequestContext) {
         let isForCluster = loop.allows(
             .clusterAction, .cluster, ACLResource.clusterName, context, auditsDenial: false)
-        let topics = request.topics.map { topic in
-            let found =
-                isForCluster
-                ? FoundTopic(cells: loop.view.topic(named: topic.topic))
-                : loop.topic(named: topic.topic, for: .describe, context)
-            return OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult(
-                topic: topic.topic,
-                partitions: topic.partitions.map {
-                    endOffset($0, found, topic.topic)
+        let count = request.topics.reduce(0) { $0 + $1.partitions.count }
+        loop.respond(to: context, work: count) { view, permits in
+            OffsetForLeaderEpochResponse(
+                topics: request.topics.map { topic in
+                    let found =
+                        isForCluster || permits(.describe, .topic, topic.topic, true)
+                        ? FoundTopic(cells: view.topic(named: topic.topic)) : .forbidden
+                    return .init(
+                        topic: topic.topic,
+                        partitions: topic.partitions.map {
+                            Self.endOffset($0, found, topic.topic, view)
+                        })
                 })
         }
-        loop.respond(OffsetForLeaderEpochResponse(topics: topics), to: context)
     }
 
-    private func endOffset(
+    private static func endOffset(
         _ requested: OffsetForLeaderEpochRequest.OffsetForLeaderPartition, _ found: FoundTopic,
-        _ topic: String
+        _ topic: String, _ view: BrokerView
     ) -> OffsetForLeaderEpochResponse.EpochEndOffset {
         var response = OffsetForLeaderEpochResponse.EpochEndOffset(partition: requested.partition)
         response.leaderEpoch = -1
         response.endOffset = -1
         guard let cell = found[requested.partition] else {
-            let error = found.denial ?? loop.view.lookupError(named: topic, requested.partition)
+            let error = found.denial ?? view.lookupError(named: topic, requested.partition)
             response.errorCode = error.rawValue
             return response
         }

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
@@ -64,6 +65,7 @@ struct ProduceHandler {
             }
         }
         let isResumed = progress.position > 0
+        progress.sliceEnd = progress.position + WorkBudget.slice
         while progress.topic < exchange.topics.count {
             if let wait = appendTopic(exchange, &frame, context, &progress) { return wait }
             progress.topic += 1
@@ -82,7 +84,7 @@ struct ProduceHandler {
         return nil
     }
 
-    /// Appends the current topic's batches, up to the first that is too costly to validate here.
+    /// Appends the current topic's batches, up to the first that is too costly for this step.
     private func appendTopic(
         _ exchange: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext,
         _ progress: inout ProduceProgress
@@ -91,6 +93,7 @@ struct ProduceHandler {
         let found = loop.topic(id: topic.id, name: topic.name, for: .write, context)
         for position in progress.position..<topic.partitions.upperBound {
             progress.position = position
+            guard position < progress.sliceEnd else { return .nextSlice }
             if found.denial == nil, let failure = progress.admission?.rejections[position] {
                 exchange.fail(position, failure.error, failure.message)
                 continue
@@ -204,6 +207,7 @@ struct ProduceHandler {
         let awaitsSync = acks == -1 && durability == .flushed
         let log = replica.log
         let bytes = batches.byteCount
+        let producers = log.producerCount
         let info: AppendInfo
         do {
             info = try log.append(
@@ -211,6 +215,9 @@ struct ProduceHandler {
                 check: check, mayDeferWrite: awaitsSync || loop.joinedWrites.isOpen)
         } catch {
             throw .log(error)
+        }
+        if log.producerCount > producers {
+            loop.view.items?.created(1, .producerIDs, by: context.client, now: context.now)
         }
         if !awaitsSync, log.hasDeferredWrite { loop.joinedWrites.add(cell, of: context.connection) }
         loop.traffic.countProduced(info, bytes: bytes, in: cell)
@@ -244,6 +251,13 @@ struct ProduceHandler {
                 .kafkaStorageError,
                 "the disk of \(cell.topicPartition) on broker \(loop.view.settings.nodeID) is full "
                     + "(martlet.disk.min.free.bytes); writes resume once space is freed")
+        case .log(.kafka(.messageTooLarge, let message)):
+            let limit = Int(cell.locked { $0.log.config.maxMessageBytes })
+            if exchange.partitions[position].records.count > limit {
+                loop.reached(
+                    "max.message.bytes", limit, "rejected a write to \(cell.topicPartition)")
+            }
+            fail(.messageTooLarge, message)
         case .log(.kafka(let error, let message)): fail(error, message)
         case .log(.invalidRecords(let error, let records)):
             fail(error, "\(records.count) records in the batch failed validation", records)

@@ -1,3 +1,5 @@
+import ClusterController
+import KafkaConfig
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
@@ -138,10 +140,11 @@ struct SaslHandler {
     /// connections, closes the longest-idle one.
     func awaitAuthentication(of id: ConnectionID, _ login: SaslAuthenticator, now: ClockReading) {
         if let idlest = loop.connections.awaitAuthentication(of: id, now: now) {
+            let configs = loop.view.controller.brokerConfigs
             loop.close(
                 idlest,
-                "evicted before authenticating, because martlet.unauthenticated.connections.max "
-                    + "was reached")
+                "evicted before authenticating, because martlet.unauthenticated.connections.max="
+                    + "\(configs.number(.martletUnauthenticatedConnectionsMax)) was reached")
         }
         let limit = login.rules.timeoutMs
         loop.after(limit, now: now) { [weak login] loop, _ in

@@ -6,15 +6,18 @@ import NodeStatus
 /// The status of links, and a dry run (ADR 66).
 extension StatusRequest {
     /// The entries for `StatusKey.link`.
-    var linkEntries: [StatusEntry] {
-        let topics = Array(arguments.dropFirst())
-        let statuses = loop.view.linkStatuses(link: arguments.first, topics: topics)
+    var linkEntries: @Sendable (_ mayDescribe: (String) -> Bool) -> [StatusEntry] {
         let seesAll = permits(.clusterAction) || permits(.alter)
-        return (seesAll ? statuses : statuses.map(visible)).flatMap(\.entries)
+        return { [view = loop.view, arguments] mayDescribe in
+            view.linkStatuses(link: arguments.first, topics: Array(arguments.dropFirst()))
+                .flatMap { (seesAll ? $0 : Self.visible($0, mayDescribe)).entries }
+        }
     }
 
     /// Omits what concerns topics that the requester may not describe.
-    private func visible(_ status: BrokerLinkStatus) -> BrokerLinkStatus {
+    private static func visible(
+        _ status: BrokerLinkStatus, _ mayDescribe: (String) -> Bool
+    ) -> BrokerLinkStatus {
         var status = status
         status.partitions = status.partitions.filter { mayDescribe($0.partition.topic) }
         status.findings = status.findings.map {

@@ -19,6 +19,7 @@ final class LoopLinks {
         for (name, entry) in agents where links[name]?.id != entry.id {
             entry.agent.stop()
             agents[name] = nil
+            board?.remove(name, id: entry.id)
         }
         guard loop.view.image.brokers[loop.view.settings.nodeID.rawValue] != nil else { return }
         for (name, link) in links.sorted(by: { $0.key < $1.key })
@@ -43,6 +44,11 @@ final class LinkBoard: @unchecked Sendable {
 
     func publish(_ status: BrokerLinkStatus, of id: KafkaUUID) {
         lock.locked { statuses[status.link] = (id, status) }
+    }
+
+    /// Drops the status of a deleted link, unless a new one has its name.
+    func remove(_ name: String, id: KafkaUUID) {
+        lock.locked { if statuses[name]?.id == id { statuses[name] = nil } }
     }
 
     /// Returns the statuses of the links that exist, in order of name.

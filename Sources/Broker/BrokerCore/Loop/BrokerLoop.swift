@@ -111,7 +111,9 @@ public final class BrokerLoop {
             emit(.brokerDisconnected(broker.id, epoch: broker.epoch))
         }
         produceQueues.close(id, maxBytes: limits.frameBytes)
-        for ticket in delayed.tickets(of: id) { cancel(ticket) }
+        if connection?.outstanding != 0 {
+            for ticket in delayed.tickets(of: id) { cancel(ticket) }
+        }
         closeShareSessions(of: id)
     }
 
@@ -143,20 +145,25 @@ public final class BrokerLoop {
     func completed(_ ticket: WaitTicket, message: any KafkaMessage, now: ClockReading) {
         worked(until: now.monotonicNs)
         guard let request = delayed.remove(ticket) else { return }
-        if case .part(let results, let part) = request.kind {
-            if let whole = results.add(message, at: part) { respond(whole, to: request.context) }
-        } else {
-            muteIfThrottled(by: message, request.context)
-            respond(message, to: request.context)
+        if case .part(let receive) = request.kind { return receive(message, now) }
+        muteIfThrottled(by: message, request.context)
+        // A client's large request to the controller has a large response. Responses to other nodes
+        // are encoded here, because the I/O threads may be waiting for a disk.
+        if request.context.heldBytes > 0,
+            API.with(key: request.context.apiKey.rawValue)?.isForwarded == true
+        {
+            return inBackground(request.context) { _ in message }
         }
+        respond(message, to: request.context)
     }
 
-    /// Runs the timers that are due at `now`.
+    /// Runs the timers that are due at `now`, and one slice of a long task.
     public func timersDue(now: ClockReading) {
         worked(until: now.monotonicNs)
         while let ticket = delayed.popExpired(by: now.monotonicNs) {
             retry(ticket, now: now, expired: true)
         }
+        runSlice(now: now)
         delayed.skipStaleDeadlines()
         for id in connections.checkIdle(now: now.monotonicNs) {
             close(id, "idle for longer than connections.max.idle.ms", isRoutine: true)
@@ -289,21 +296,18 @@ public final class BrokerLoop {
     /// Encodes `message` and sends it after the responses to all earlier requests.
     func respond(_ message: some KafkaMessage, to context: RequestContext) {
         countError(in: message, to: context)
-        if context.throttleMs > 0, var reported = message as? any ThrottledResponse {
-            reported.throttleTimeMs = max(reported.throttleTimeMs, context.throttleMs)
-            encode(reported, to: context)
-        } else {
-            encode(message, to: context)
-        }
+        finish(context) { () throws(WireError) in try .encoding(message, to: context) }
     }
 
-    private func encode(_ message: some KafkaMessage, to context: RequestContext) {
-        finish(context) { () throws(WireError) in
-            if let envelope = context.envelope {
-                try OutgoingResponse(message, to: context, in: envelope)
-            } else {
-                try OutgoingResponse(message, to: context)
-            }
+    /// Computes and encodes a response on the I/O threads, so that the loop only sends its bytes.
+    func inBackground(
+        _ context: RequestContext, _ work: @escaping BackgroundJob.Work<any KafkaMessage>
+    ) {
+        let ticket = suspend(context)
+        inBackground({ EncodedResponse(work(&$0), to: context) }) { [unowned self] encoded, _ in
+            guard let context = delayed.remove(ticket)?.context else { return }
+            for code in encoded.errorCodes { meter.failed(context.times.kind, error: code) }
+            finish(context) { () throws(WireError) in try encoded.response.get() }
         }
     }
 

@@ -35,7 +35,7 @@ public final class BrokerView: Sendable {
     let directoryIDs: [String: KafkaUUID]
     /// The voters of the metadata quorum besides this node, in order of id.
     let otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)]
-    private let byID: [KafkaUUID: TopicCells]
+    private let byID: ShardedDictionary<KafkaUUID, TopicCells>
     /// The encoded parts of Metadata responses; `nil` if they are not cached.
     let metadataCache: MetadataCache?
     /// Recently fenced brokers that Metadata responses still list.
@@ -73,7 +73,9 @@ public final class BrokerView: Sendable {
     /// The links to other clusters, and this broker's status of them once there has been one.
     let links: ConfiguredLinks
     let linkBoard: LinkBoard?
-    private let idsByName: UTF8Dictionary<KafkaUUID>
+    /// The limits on the state that clients create.
+    let items: ItemLedger?
+    private let idsByName: ShardedDictionary<UTF8Key, KafkaUUID>
 
     init(
         controller: Controller, activeController: ControllerLocation = .here,
@@ -81,8 +83,9 @@ public final class BrokerView: Sendable {
         settings: BrokerSettings,
         directories: any DirectoryAccess, logLevels: LogLevels, withdrawals: Withdrawals,
         directoryIDs: [String: KafkaUUID] = [:],
-        otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] = [], topics: [KafkaUUID: TopicCells],
-        idsByName: UTF8Dictionary<KafkaUUID>, lingeringBrokers: Set<Int32> = [],
+        otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] = [],
+        topics: ShardedDictionary<KafkaUUID, TopicCells>,
+        idsByName: ShardedDictionary<UTF8Key, KafkaUUID>, lingeringBrokers: Set<Int32> = [],
         hasOfflineDirectories: Bool = false,
         fetchers: FetcherPlans = FetcherPlans(),
         quotas: ReplicationQuotas? = nil,
@@ -97,7 +100,7 @@ public final class BrokerView: Sendable {
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
         coordination: CoordinationSettings? = nil, links: ConfiguredLinks = ConfiguredLinks(),
-        linkBoard: LinkBoard? = nil
+        linkBoard: LinkBoard? = nil, items: ItemLedger? = nil
     ) {
         self.controller = controller
         self.activeController = activeController
@@ -130,6 +133,7 @@ public final class BrokerView: Sendable {
         self.history = history
         self.links = links
         self.linkBoard = linkBoard
+        self.items = items
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions
         groupEnvironment = GroupEnvironment(
@@ -141,7 +145,7 @@ public final class BrokerView: Sendable {
 
     /// Returns this node's partitions of a topic.
     public func topic(named name: String) -> TopicCells? {
-        idsByName[name].flatMap { byID[$0] }
+        idsByName[UTF8Key(name)].flatMap { byID[$0] }
     }
 
     /// Looks up a topic by id from version 13 of Produce and Fetch, and by name in earlier
@@ -192,7 +196,7 @@ public final class BrokerView: Sendable {
 
     /// All topics of this node, in order of name.
     public var topicsByName: [TopicCells] {
-        idsByName.keys.sorted().compactMap { topic(named: $0) }
+        idsByName.sorted { $0.key < $1.key }.compactMap { byID[$0.value] }
     }
 
     /// All replicas of this node, ordered by topic and partition.

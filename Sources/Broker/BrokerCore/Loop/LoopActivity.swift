@@ -5,11 +5,14 @@ extension BrokerLoop {
     /// maintenance without a call on the produce path.
     public var appendMark: Int { traffic.appendMark }
 
-    /// Ages the latency percentiles. Call it before an event if the last call was over a second
-    /// ago.
+    /// Ages the latency percentiles, and logs reached limits. Call it before an event if the last
+    /// call was over a second ago.
     ///
     /// - Parameter now: monotonic, in ns.
-    public func ageMetrics(now: Int64) { meter.turn(now: now) }
+    public func ageMetrics(now: Int64) {
+        meter.turn(now: now)
+        reportSilentLimits()
+    }
 }
 
 extension BrokerView {

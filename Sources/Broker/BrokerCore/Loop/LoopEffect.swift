@@ -74,13 +74,6 @@ public struct BackgroundJob: Sendable {
     public let isValidation: Bool
     private let work: Work<WaitResult>
 
-    /// Creates a job that computes the response to a suspended request.
-    init(respondingTo ticket: WaitTicket, _ work: @escaping Work<any KafkaMessage>) {
-        self.ticket = ticket
-        isValidation = false
-        self.work = { .response(work(&$0)) }
-    }
-
     /// Creates a job that computes the value for a callback.
     init<Value>(
         for callback: Callback<Value>, isValidation: Bool = false, _ work: @escaping Work<Value>

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaReplication
 import KafkaText
 import KafkaWire
 
@@ -66,6 +67,18 @@ extension BrokerLoop {
     /// - Parameter now: monotonic, in ns.
     public func sent(now: Int64) { meter.sent(now: now) }
 
+    /// Returns the client that sent a connection's latest request; `nil` once it is closed.
+    public func client(of connection: ConnectionID) -> ClientName? {
+        connections[connection].map {
+            ClientName(principal: $0.requester.principal, clientID: $0.clientID)
+        }
+    }
+
+    /// Returns the request that waits under `ticket`; `nil` if the ticket is not a request's.
+    public func request(waitingUnder ticket: WaitTicket) -> RequestContext? {
+        delayed[ticket]?.context
+    }
+
     /// Returns this loop's current report.
     ///
     /// - Parameter now: monotonic, in ns.
@@ -82,4 +95,9 @@ extension BrokerLoop {
         report.shareWriteNs = sharePersister.writeNs
         return report
     }
+}
+
+extension RequestContext {
+    /// The client that sent the request.
+    public var client: ClientName { ClientName(principal: requester.principal, clientID: clientID) }
 }

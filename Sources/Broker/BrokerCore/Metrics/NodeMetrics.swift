@@ -1,6 +1,7 @@
 public import BrokerMetrics
 import ClusterPeers
 import KafkaWire
+import PartitionCells
 import TieredStorage
 
 /// All metrics of a node, assembled on request from the reports of its event loops and controller,
@@ -27,6 +28,8 @@ public struct NodeMetrics: Sendable {
     let traffic: Traffic
     /// The names of the node's listeners.
     public var listeners: [String] = []
+    /// Whether to include the series of partitions. `groups` must have the same level.
+    public var detail = MetricsDetail.full
 
     /// - Parameters:
     ///   - controllers: recent controller thread reports, latest last; empty before the first.
@@ -52,9 +55,9 @@ public struct NodeMetrics: Sendable {
 
     /// Every metric with its samples.
     public func families() -> [MetricFamily] {
-        let rows = PartitionRows(view)
+        let rows = PartitionRows(view.topicsByName, on: view.settings.nodeID)
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
-            + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies() + stallFamilies()
+            + partitionFamilies(rows) + directoryFamilies() + stallFamilies()
             + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()
             + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
             + tieringFamilies() + spaceFamilies() + retainedFamilies() + linkFamilies()
@@ -63,7 +66,7 @@ public struct NodeMetrics: Sendable {
     func tieringFamilies() -> [MetricFamily] {
         guard let metrics = view.tieringMetrics else { return [] }
         return TieringFamilies(metrics, image: view.image, now: now, cells: view.topic(named:))
-            .all()
+            .all(detail)
     }
 
     /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses

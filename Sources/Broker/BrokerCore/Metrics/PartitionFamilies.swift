@@ -2,9 +2,9 @@ import BrokerMetrics
 import ClusterController
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
-/// Replica and log metrics: `ReplicaManager`, `Partition`, `Log` and `LogManager`, plus the
-/// per-topic metrics of exporters that monitor a cluster from outside (`kafka_topic_…`).
+/// Replica and log metrics: `ReplicaManager`, `Partition`, `Log` and `LogManager`.
 extension NodeMetrics {
     /// Returns the metrics aggregated over all partitions of this node.
     func replicaFamilies(_ rows: PartitionRows) -> [MetricFamily] {
@@ -62,133 +62,17 @@ extension NodeMetrics {
         ]
     }
 
-    /// Returns the metrics of each partition of this node.
+    /// Returns the metrics of this node's logs, and of the topics and partitions that it leads.
     func partitionFamilies(_ rows: PartitionRows) -> [MetricFamily] {
-        var labels = LabelTable()
-        for name in rows.names {
-            labels.add([("topic", name.topic), ("partition", "\(name.partition)")])
-        }
-        func gauge(
-            _ domain: String, _ type: String, _ name: String, _ help: String,
-            _ value: (ReplicaMetrics) -> Int
-        ) -> MetricFamily {
-            MetricFamily(
-                MetricName(domain, type, name), .gauge, help, labels, rows.replicas.map(value))
-        }
-        return [
-            gauge("log", "Log", "Size", "Size of the partition's log in bytes.") { $0.logBytes },
-            gauge("log", "Log", "NumLogSegments", "Number of segments in the partition's log.") {
-                $0.segmentCount
-            },
-            gauge(
-                "log", "Log", "LogStartOffset",
-                "Log start offset: the first offset that can be read."
-            ) {
-                Int($0.logStartOffset)
-            },
-            gauge(
-                "log", "Log", "LogEndOffset",
-                "Log end offset: the offset of the next record to be appended."
-            ) {
-                Int($0.logEndOffset)
-            },
-            gauge(
-                "cluster", "Partition", "ReplicasCount",
-                "Number of replicas of the partition; 0 unless this broker is the leader."
-            ) {
-                $0.replicaCount
-            },
-            gauge(
-                "cluster", "Partition", "InSyncReplicasCount",
-                "Number of in-sync replicas of the partition; 0 unless this broker is the leader."
-            ) { $0.inSyncCount },
-            gauge(
-                "cluster", "Partition", "UnderReplicated",
-                "1 if this broker leads the partition and it has out-of-sync replicas, otherwise "
-                    + "0."
-            ) { $0.isUnderReplicated ? 1 : 0 },
-            gauge(
-                "cluster", "Partition", "UnderMinIsr",
-                "1 if this broker leads the partition and its ISR is smaller than "
-                    + "min.insync.replicas."
-            ) { $0.isUnderMinISR ? 1 : 0 },
-            gauge(
-                "cluster", "Partition", "AtMinIsr",
-                "1 if this broker leads the partition and its ISR size equals "
-                    + "min.insync.replicas."
-            ) { $0.isAtMinISR ? 1 : 0 },
-            gauge(
-                "cluster", "Partition", "LastStableOffsetLag",
-                "Records between the last stable offset and the high watermark; 0 unless this "
-                    + "broker is the leader."
-            ) { $0.isLeader ? Int($0.highWatermark - $0.lastStableOffset) : 0 },
-        ]
-    }
-
-    /// Returns the metrics of each partition that this broker leads, so that the cluster reports
-    /// each partition once.
-    func topicFamilies(_ rows: PartitionRows) -> [MetricFamily] {
-        var labels = LabelTable()
-        var led: [ReplicaMetrics] = []
-        var leaders = LabelTable()
-        var topics = LabelTable()
-        var counts: [Int] = []
-        for (name, replica) in zip(rows.names, rows.replicas) where replica.isLeader {
-            labels.add([("topic", name.topic), ("partition", "\(name.partition)")])
-            led.append(replica)
-            guard name.partition == 0 else { continue }
-            topics.add([("topic", name.topic)])
-            counts.append(view.image.topics[name.topic]?.partitions.count ?? 0)
-        }
-        let node = view.settings.nodeID.rawValue
-        let address = view.endpoint(of: view.settings.nodeID)?.description ?? ""
-        leaders.add([("id", "\(node)"), ("address", address)])
-        func gauge(
-            _ name: String, _ help: String, confluent: String? = nil,
-            _ value: (ReplicaMetrics) -> Int
-        ) -> MetricFamily {
-            let strimzi = "kafka_topic_partition_\(name)"
-            return MetricFamily(
-                MetricName(
-                    strimzi: strimzi,
-                    confluent: confluent.map { "kafka_partition_\($0)" } ?? strimzi),
-                .gauge, help, labels, led.map(value))
-        }
-        return [
-            MetricFamily(
-                MetricName("kafka_broker_info"), .gauge,
-                "Always 1; the labels identify this broker.", leaders, [1]),
-            MetricFamily(
-                MetricName("kafka_topic_partitions"), .gauge, "Number of partitions in the topic.",
-                topics,
-                counts),
-            gauge(
-                "current_offset",
-                "The partition's high watermark: the offset up to which consumers can read.",
-                confluent: "latest_offset"
-            ) { Int($0.highWatermark) },
-            gauge(
-                "oldest_offset", "Log start offset: the first offset that can be read.",
-                confluent: "earliest_offset"
-            ) { Int($0.logStartOffset) },
-            gauge("leader", "Id of the broker that leads the partition.") { _ in Int(node) },
-            gauge(
-                "leader_is_preferred",
-                "1 if the partition's leader is its preferred replica, otherwise 0."
-            ) {
-                $0.isPreferredLeader ? 1 : 0
-            },
-            gauge("replicas", "Number of replicas of the partition.") { $0.replicaCount },
-            gauge("in_sync_replica", "Number of in-sync replicas of the partition.") {
-                $0.inSyncCount
-            },
-            gauge(
-                "under_replicated_partition",
-                "1 if the partition has out-of-sync replicas, otherwise 0."
-            ) {
-                $0.isUnderReplicated ? 1 : 0
-            },
-        ]
+        let node = view.settings.nodeID
+        var broker = LabelTable()
+        broker.add([
+            ("id", "\(node.rawValue)"), ("address", view.endpoint(of: node)?.description ?? ""),
+        ])
+        let info = MetricFamily(
+            MetricName("kafka_broker_info"), .gauge, "Always 1; the labels identify this broker.",
+            broker, [1])
+        return rows.logFamilies(detail) + [info] + rows.leaderFamilies(view.image, detail)
     }
 
     func directoryFamilies() -> [MetricFamily] {

@@ -54,10 +54,13 @@ extension NodeMetrics {
 
 extension BrokerLoop {
     /// Requests a share group's progress from the share coordinators, for its lag metrics.
-    func sampleShareGroup(_ groupID: String, now: ClockReading) {
+    /// `then` is called once the group has stored it, or the request has failed.
+    package func sampleShareGroup(
+        _ groupID: String, now: ClockReading, then: @escaping () -> Void
+    ) {
         guard let cell = view.groupShard(of: groupID),
             let keys = cell.read({ $0.sharePartitions(of: groupID) })
-        else { return }
+        else { return then() }
         persist(keys.map { ShareStateOperation(.summary, $0) }, now: now) {
             [unowned self] outcomes, _ in
             let positions = outcomes.compactMap { outcome -> GroupMetrics.Position? in
@@ -69,27 +72,30 @@ extension BrokerLoop {
                     offset: state.startOffset, finished: Int64(state.deliveryCompleteCount))
             }
             cell.read { $0.setSharePositions(positions, of: groupID) }
+            then()
         }
     }
 }
 
 extension ShareGroupHeartbeatResponse: SingleErrorResponse {}
 extension ShareGroupDescribeResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] { groups.map(\.errorCode) }
+    package var errorCodes: [Int16] { groups.map(\.errorCode) }
 }
 extension DescribeShareGroupOffsetsResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] {
+    package var errorCodes: [Int16] {
         groups.flatMap { [$0.errorCode] + $0.topics.flatMap { $0.partitions.map(\.errorCode) } }
     }
 }
 extension AlterShareGroupOffsetsResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] { [errorCode] + responses.flatMap { $0.partitions.map(\.errorCode) } }
+    package var errorCodes: [Int16] {
+        [errorCode] + responses.flatMap { $0.partitions.map(\.errorCode) }
+    }
 }
 extension DeleteShareGroupOffsetsResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] { [errorCode] + responses.map(\.errorCode) }
+    package var errorCodes: [Int16] { [errorCode] + responses.map(\.errorCode) }
 }
 extension ShareStateResponse {
-    var errorCodes: [Int16] { outcomes.map(\.code) }
+    package var errorCodes: [Int16] { outcomes.map(\.code) }
 }
 extension InitializeShareGroupStateResponse: ErrorCodeResponse {}
 extension ReadShareGroupStateResponse: ErrorCodeResponse {}

@@ -6,7 +6,7 @@ import SharePartitions
 extension NodeMetrics {
     func sharePartitionFamilies() -> [MetricFamily] {
         guard let registry = view.shares else { return [] }
-        return shareRequestFamilies() + registry.families(now: now)
+        return shareRequestFamilies() + registry.families(detail, now: now)
     }
 
     private func shareRequestFamilies() -> [MetricFamily] {

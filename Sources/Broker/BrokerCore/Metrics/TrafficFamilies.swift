@@ -1,5 +1,6 @@
 import BrokerMetrics
 import KafkaProtocol
+import PartitionCells
 
 /// Record traffic and request metrics: `BrokerTopicMetrics` and `RequestMetrics`.
 extension NodeMetrics {

@@ -327,12 +327,33 @@ public final class NodeController {
             active.timersDue()
         }
         views.timersDue(now: now)
+        continueWork()
+    }
+
+    /// Whether a large request or a config change has a step that can run now.
+    var hasDueStep: Bool {
+        context.failure == nil && (partitions.hasStaleConfigs || active?.hasDueStep == true)
+    }
+
+    /// Runs the steps that are due. Those of requests form a group, as in `submit(taking:)`.
+    func continueWork() {
+        if context.failure == nil { partitions.refreshConfigs() }
+        if let active = role.writable, active.hasDueStep {
+            let end = context.clock().monotonicMs + Self.groupMs
+            quorum.beginGroup()
+            repeat {
+                active.continueRequest()
+            } while active.hasDueStep
+                && context.clock().monotonicMs < end
+            quorum.commitGroup(now: context.clock())
+        }
         runUntilIdle()
     }
 
     /// When `timersDue` must be called, in monotonic ms; `nil` if no timer is pending.
     public var nextDeadline: Int64? {
         guard context.failure == nil else { return nil }
+        if hasDueStep { return context.clock().monotonicMs }
         // Ignore a deadline that had already passed at the last check: that action is waiting for
         // an event, such as a controller election, and a timer for it would fire in a busy loop.
         func own(_ instant: Int64) -> Int64 { instant > lastRequestCheck ? instant : .max }

@@ -15,6 +15,8 @@ final class NodeCoordinators {
     private(set) var cells = CoordinatorCells()
     /// The recent topic changes, which the group coordinators read from the view.
     private(set) var topicChanges = GroupTopicChanges(since: -1)
+    /// The topics that were deleted since the last `takeEffects`.
+    private var deletedTopics: [TopicRemoval.Topic] = []
     private let environment: NodeEnvironment
     private var random: SplitMix64
     private let configs: ConfigSet
@@ -39,6 +41,13 @@ final class NodeCoordinators {
 
     func takeEffects() -> Effects {
         defer { effects = Effects() }
+        if !deletedTopics.isEmpty {
+            effects.tasks.append(
+                CoordinatorTask { [cells, topics = exchange(&deletedTopics, with: [])] loop, now in
+                    loop.remove(topics, from: cells.groups, now: now) { $0.advance(in: $1, &$2) }
+                    loop.remove(topics, from: cells.shares, now: now) { $0.advance(in: $1, &$2) }
+                })
+        }
         return effects
     }
 
@@ -104,23 +113,7 @@ final class NodeCoordinators {
     }
 
     /// Makes the coordinators delete the committed offsets and share state of a deleted topic.
-    func topicDeleted(_ name: String, _ id: KafkaUUID) {
-        for (_, cell) in cells.groups.sorted(by: { $0.key < $1.key }) {
-            effects.tasks.append(
-                CoordinatorTask { loop, now in
-                    // A shard that is loading at this time keeps the offsets until they expire.
-                    _ = cell.run(on: loop, now: now) { machine, _ in
-                        machine.topicDeleted(name, id)
-                    }
-                })
-        }
-        for (_, cell) in cells.shares.sorted(by: { $0.key < $1.key }) {
-            effects.tasks.append(
-                CoordinatorTask { loop, now in
-                    _ = cell.run(on: loop, now: now) { machine, _ in machine.topicDeleted(id) }
-                })
-        }
-    }
+    func topicDeleted(_ name: String, _ id: KafkaUUID) { deletedTopics.append((name, id)) }
 
     private func complete(_ replies: [(caller: Caller, result: WaitResult)]) {
         effects.completions += replies.map { ($0.caller, $0.result) }

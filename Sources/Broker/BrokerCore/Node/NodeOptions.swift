@@ -122,6 +122,7 @@ public struct NodeEnvironment: Sendable {
     /// The reasons to withdraw replicas, and the running syncs.
     let withdrawals: Withdrawals
     let retainedFiles: RetainedFiles
+    let items: ItemLedger
 
     public init(
         fileSystem: any FileSystem, makeLock: @escaping @Sendable () -> any PartitionLock,
@@ -132,6 +133,7 @@ public struct NodeEnvironment: Sendable {
         self.report = report
         withdrawals = Withdrawals(makeLock: makeLock)
         retainedFiles = RetainedFiles(lock: makeLock())
+        items = ItemLedger(lock: makeLock(), report: report)
         self.logLevels = logLevels ?? LogLevels(lock: makeLock())
     }
 }

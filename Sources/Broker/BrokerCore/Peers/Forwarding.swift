@@ -16,7 +16,7 @@ extension BrokerLoop {
                     request,
                     DecisionContext(
                         now: context.now.wallMs, principal: context.requester.principal,
-                        requestVersion: context.apiVersion,
+                        clientID: context.clientID, requestVersion: context.apiVersion,
                         allows: view.access(of: context), mutations: mutationQuota(context)),
                     isForwarded: context.envelope != nil)
             }, errorResponse: { request.errorResponse($0) })

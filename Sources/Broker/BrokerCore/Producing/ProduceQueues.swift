@@ -9,6 +9,8 @@ struct ProduceProgress {
     /// The indexes of the next topic and partition in the request.
     var topic = 0
     var position = 0
+    /// The position at which the current step ends.
+    var sliceEnd = 0
     /// The results of transaction verification; `nil` before it, and outside transactions.
     var admission: ProduceAdmission?
     /// The results of the latest `ValidationJob`, by position.

@@ -9,6 +9,8 @@ indirect enum ProduceWait {
     case coordinator(ProducePlan, PartitionAddition)
     /// The batch is too costly to validate on the event loop.
     case validation(RecordCheck)
+    /// The request has more partitions than one step of the loop appends to.
+    case nextSlice
 }
 
 /// A request waits without blocking its loop, and its frame is copied only if it has to wait. Later
@@ -44,6 +46,8 @@ extension ProduceHandler {
             stored.progress.validated = [:]
             loop.produceQueues.requestJob(for: connection, rules)
             startJobs()
+        case .nextSlice:
+            loop.delayed.slices.append { ProduceHandler(loop: $0).resume(connection, now: $1) }
         }
     }
 

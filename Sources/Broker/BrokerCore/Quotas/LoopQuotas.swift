@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaText
 import KafkaWire
+import PartitionCells
 
 /// One event loop's quota state: the cached limits of its clients, and the time being charged to
 /// the current request (KIP-124).

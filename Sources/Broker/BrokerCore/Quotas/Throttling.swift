@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaWire
+import PartitionCells
 
 /// Client quota enforcement: the response carries a throttle time, and the connection is muted for
 /// that long (KIP-219).

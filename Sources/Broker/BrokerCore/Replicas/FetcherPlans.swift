@@ -38,7 +38,41 @@ struct FollowedPartition: Sendable {
 /// The partitions that one fetcher follows. Every change produces a new version.
 struct FetcherPlan: Sendable {
     fileprivate(set) var version: UInt64 = 0
-    fileprivate(set) var partitions: [ReplicaKey: FollowedPartition] = [:]
+    fileprivate(set) var partitions: ShardedDictionary<ReplicaKey, FollowedPartition> = [:]
+    /// The latest changes, oldest first, and the version after which they are complete.
+    fileprivate var changes: [(version: UInt64, key: ReplicaKey)] = []
+    fileprivate var changesSince: UInt64 = 0
+
+    /// The maximum number of retained changes. A loop that misses more compares the whole plan.
+    static let maxChanges = 128
+
+    /// Returns the partitions that have changed after `version`, or `nil` if they are unknown.
+    func changedKeys(since version: UInt64) -> [ReplicaKey]? {
+        version < changesSince ? nil : changes.filter { $0.version > version }.map(\.key)
+    }
+
+    /// Returns the partitions that a fetcher must drop, and those that it must start or restart.
+    ///
+    /// - Parameter changed: the only partitions that may differ, if known.
+    func difference(
+        from fetched: [ReplicaKey: FetchedPartition], among changed: [ReplicaKey]?
+    ) -> (gone: [ReplicaKey: FetchedPartition], new: [ReplicaKey: FetchedPartition]) {
+        var gone: [ReplicaKey: FetchedPartition] = [:]
+        var new: [ReplicaKey: FetchedPartition] = [:]
+        for key in changed ?? Array(fetched.keys) where partitions[key] == nil {
+            gone[key] = fetched[key]
+        }
+        for key in changed ?? Array(partitions.keys) {
+            guard let wanted = partitions[key] else { continue }
+            let known = fetched[key]
+            guard known?.cell !== wanted.cell || known?.epoch != wanted.epoch else { continue }
+            // A copy from the same leader continues in its next epoch.
+            new[key] = FetchedPartition(
+                cell: wanted.cell, epoch: wanted.epoch,
+                acceptsGapsUntilMs: known?.cell === wanted.cell ? known?.acceptsGapsUntilMs : nil)
+        }
+        return (gone, new)
+    }
 
     /// Returns the plan without some partitions.
     func omitting(_ keys: Set<ReplicaKey>) -> FetcherPlan {
@@ -54,7 +88,7 @@ struct FetcherPlan: Sendable {
 /// A fetcher with no partitions left keeps an empty plan, so that its loop notices the change.
 struct FetcherPlans: Sendable {
     private(set) var plans: [FetcherID: FetcherPlan] = [:]
-    private var places: [ReplicaKey: FetcherID] = [:]
+    private var places: ShardedDictionary<ReplicaKey, FetcherID> = [:]
     /// The highest version of any plan.
     private(set) var lastVersion: UInt64 = 0
     /// `num.replica.fetchers`
@@ -111,20 +145,25 @@ struct FetcherPlans: Sendable {
         if let known = plans[id]?.partitions[key], known.cell === cell, known.epoch == epoch {
             return
         }
-        change(id) { $0[key] = FollowedPartition(cell: cell, epoch: epoch) }
+        set(FollowedPartition(cell: cell, epoch: epoch), of: key, in: id)
     }
 
     /// Stops fetching the partition, or checking its followers.
     mutating func unfollow(_ key: ReplicaKey) {
         guard let id = places.removeValue(forKey: key) else { return }
-        change(id) { $0[key] = nil }
+        set(nil, of: key, in: id)
     }
 
-    private mutating func change(
-        _ id: FetcherID, _ body: (inout [ReplicaKey: FollowedPartition]) -> Void
-    ) {
+    private mutating func set(_ followed: FollowedPartition?, of key: ReplicaKey, in id: FetcherID)
+    {
         lastVersion += 1
-        plans[id, default: FetcherPlan()].version = lastVersion
-        body(&plans[id, default: FetcherPlan()].partitions)
+        var plan = plans.removeValue(forKey: id) ?? FetcherPlan()
+        plan.version = lastVersion
+        plan.partitions[key] = followed
+        plan.changes.append((lastVersion, key))
+        if plan.changes.count > FetcherPlan.maxChanges {
+            plan.changesSince = plan.changes.removeFirst().version
+        }
+        plans[id] = plan
     }
 }

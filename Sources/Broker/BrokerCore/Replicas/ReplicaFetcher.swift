@@ -73,18 +73,9 @@ final class ReplicaFetcher: Resumable {
 
     /// Applies a new partition assignment to this replica fetcher: starts fetching the partitions
     /// that are new or have a new leader epoch, and drops those that are no longer assigned.
-    func adopt(_ plan: FetcherPlan, on loop: BrokerLoop) {
-        let gone = partitions.filter { plan.partitions[$0.key] == nil }
+    func adopt(_ plan: FetcherPlan, changed: [ReplicaKey]?, on loop: BrokerLoop) {
+        let (gone, new) = plan.difference(from: partitions, among: changed)
         for key in Self.sorted(gone) { drop(key) }
-        var new: [ReplicaKey: FetchedPartition] = [:]
-        for (key, wanted) in plan.partitions {
-            let known = partitions[key]
-            guard known?.cell !== wanted.cell || known?.epoch != wanted.epoch else { continue }
-            // A copy from the same leader continues in its next epoch.
-            new[key] = FetchedPartition(
-                cell: wanted.cell, epoch: wanted.epoch,
-                acceptsGapsUntilMs: known?.cell === wanted.cell ? known?.acceptsGapsUntilMs : nil)
-        }
         for key in Self.sorted(new) {
             partitions[key] = new[key]
             lags[key] = nil

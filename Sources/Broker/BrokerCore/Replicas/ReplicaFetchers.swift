@@ -42,9 +42,9 @@ final class ReplicaFetchers {
             let changed = plans.plans.filter { id, plan in
                 plan.version > version && owner(of: id, among: loop.limits.loopCount) == loop.index
             }
-            version = plans.lastVersion
+            let applied = exchange(&version, with: plans.lastVersion)
             for (id, plan) in changed.sorted(by: { $0.key < $1.key }) {
-                adopt(plan, as: id, on: loop)
+                adopt(plan, as: id, changed: plan.changedKeys(since: applied), on: loop)
             }
         }
         for id in waiting { fetchers[id]?.viewChanged(on: loop) }
@@ -70,7 +70,10 @@ final class ReplicaFetchers {
         }
     }
 
-    private func adopt(_ plan: FetcherPlan, as id: FetcherID, on loop: BrokerLoop) {
+    /// - Parameter changed: the only partitions that may differ from the last plan, if known.
+    private func adopt(
+        _ plan: FetcherPlan, as id: FetcherID, changed: [ReplicaKey]? = nil, on loop: BrokerLoop
+    ) {
         if id.isLed {
             lagChecks.adopt(plan, as: id, on: loop)
         } else if plan.partitions.isEmpty {
@@ -78,7 +81,7 @@ final class ReplicaFetchers {
         } else {
             let fetcher = fetchers[id] ?? ReplicaFetcher(id)
             fetchers[id] = fetcher
-            fetcher.adopt(plan.omitting(truncating), on: loop)
+            fetcher.adopt(plan.omitting(truncating), changed: changed, on: loop)
         }
     }
 

@@ -1,3 +1,4 @@
+import BrokerMetrics
 import KafkaProtocol
 import KafkaWire
 import LogStorage
@@ -118,9 +119,13 @@ struct ShareResponses {
 }
 
 extension ShareFetchResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] { [errorCode] + responses.flatMap { $0.partitions.map(\.errorCode) } }
+    package var errorCodes: [Int16] {
+        [errorCode] + responses.flatMap { $0.partitions.map(\.errorCode) }
+    }
 }
 
 extension ShareAcknowledgeResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] { [errorCode] + responses.flatMap { $0.partitions.map(\.errorCode) } }
+    package var errorCodes: [Int16] {
+        [errorCode] + responses.flatMap { $0.partitions.map(\.errorCode) }
+    }
 }

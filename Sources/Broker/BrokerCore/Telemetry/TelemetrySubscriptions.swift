@@ -51,7 +51,7 @@ struct TelemetrySubscriptions {
     init(_ view: BrokerView) {
         imageOffset = view.imageOffset
         let configs = view.image.configs
-        entries = configs.resources.filter { $0.type == .clientMetrics }.map { resource in
+        entries = configs.resources(of: .clientMetrics).map { resource in
             func list(_ key: ConfigKey<[String]>) -> [String] {
                 (configs[resource][key] ?? "").commaSeparated.filter { !$0.isEmpty }
             }

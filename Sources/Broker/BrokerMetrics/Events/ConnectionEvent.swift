@@ -5,7 +5,8 @@ public enum ConnectionEvent: Sendable {
     case failed(UInt64, reason: String)
     /// The client reset the connection, as when its process ends.
     case reset(address: String)
-    case refused(address: String, limit: String?)
+    /// - Parameter limit: the config with its value; `nil` if file descriptors are short.
+    case refused(address: String, limit: (key: String, value: Int)?)
     /// TLS with a client has failed.
     case tlsFailed(address: String, listener: String, reason: String)
     case certificateRenewed(listener: String)
@@ -44,11 +45,11 @@ public enum ConnectionEvent: Sendable {
                     + "descriptors; find the client that holds many connections, or raise the "
                     + "limit (LimitNOFILE=, ulimit -Hn)",
                 [("address", address), ("limit", "file descriptors")])
-        case .refused(let address, let key?):
+        case .refused(let address, (let key, let value)?):
             Self.message(
                 "connection-refused",
-                "rejected a connection from \(address): the limit \(key) was reached",
-                [("address", address), ("limit", key)])
+                "rejected a connection from \(address): the limit \(key)=\(value) was reached",
+                [("address", address), ("limit", key), ("value", "\(value)")])
         case .tlsFailed(let address, let listener, let reason):
             Self.message(
                 "tls-failed", "TLS with \(address) failed on listener \(listener): \(reason)",

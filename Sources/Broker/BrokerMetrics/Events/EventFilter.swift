@@ -20,8 +20,9 @@ public struct EventFilter: Sendable {
         _ message: EventMessage, _ levels: EventLevels, now: Int64
     ) -> Int? {
         guard message.level >= levels[message.component] else { return nil }
-        var window = windows[message.name] ?? Window(began: now)
-        defer { windows[message.name] = window }
+        let key = message.name + message.scope
+        var window = windows[key] ?? Window(began: now)
+        defer { windows[key] = window }
         if now - window.began >= Self.windowMs {
             window.began = now
             window.count = 0

@@ -1,6 +1,7 @@
 /// Events about a node's HTTP listener and the collector to which it sends metrics.
 public enum HTTPEvent: Sendable {
     case listenerNotOpened(address: String, reason: String)
+    case connectionLimitReached(Int)
     case collectorNotReached(String, reason: String)
     case collectorReached(String)
 
@@ -12,6 +13,12 @@ public enum HTTPEvent: Sendable {
                 "metrics are unavailable because this node cannot listen on \(address): "
                     + "\(reason); set another port in martlet.admin.listener, or leave it empty",
                 [("address", address), ("reason", reason)])
+        case .connectionLimitReached(let count):
+            EventMessage(
+                "http-connection-limit", .http, .warn,
+                "the admin listener (martlet.admin.listener) is at its limit of \(count) "
+                    + "connections, and closes the least recently used one for each new one; "
+                    + "look for a client that leaks connections", [("limit", "\(count)")])
         case .collectorNotReached(let endpoint, let reason):
             EventMessage(
                 "collector-not-reached", .http, .warn,

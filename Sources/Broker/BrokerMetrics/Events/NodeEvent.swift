@@ -21,6 +21,7 @@ public enum NodeEvent: Sendable {
     case storeOwner(StoreOwnerEvent)
     case source(SourceEvent)
     case link(LinkEvent)
+    case limit(LimitEvent)
 
     /// The event's log entry.
     public var words: EventMessage {
@@ -45,6 +46,7 @@ public enum NodeEvent: Sendable {
         case .storeOwner(let event): event.message
         case .source(let event): event.message
         case .link(let event): event.message
+        case .limit(let event): event.message
         }
     }
 }
@@ -62,6 +64,8 @@ public struct EventMessage: Sendable {
     /// The maximum number of lines per minute for this event. The next line reports how many were
     /// suppressed.
     public var linesPerMinute = 60
+    /// Separates the rate limits of events with one name. It has only a few distinct values.
+    var scope = ""
 
     /// This message without a rate limit, for events that each concern different records.
     var unlimited: EventMessage {

@@ -7,7 +7,7 @@ import NIOConcurrencyHelpers
 /// Aggregates the metrics of a node's threads. They report only when a scrape requests it, so
 /// metrics wake no thread of a node that is not monitored.
 final class MetricsAggregator: @unchecked Sendable {
-    // Sendable: `lags` is guarded by `lagLock`, and all other state by `lock`.
+    // Sendable: all mutable state is guarded by `lock`.
 
     /// A part of the node that reports metrics from its own thread.
     enum Source: Hashable {
@@ -28,15 +28,7 @@ final class MetricsAggregator: @unchecked Sendable {
     /// The accumulated metrics of the log cleaners that were replaced when their number changed.
     private var retiredCleanerTotals = CleanerReport()
     private var clients = ClientMetricsStore()
-    /// When metrics were last requested (monotonic ns). Consumer lag is tracked for `watchNs`
-    /// afterwards.
-    private var lastRequested: Int64?
-    private let lagLock = NIOLock()
-    private let lags = GroupLags()
     private let clock = Clock()
-
-    /// How long consumer lag is tracked after the last metrics request, in ns.
-    private static let watchNs: Int64 = 900_000_000_000
 
     /// How long a scrape waits for a busy thread before it uses its previous report, in ms.
     static let reportTimeoutMs: Int64 = 500
@@ -114,36 +106,6 @@ final class MetricsAggregator: @unchecked Sendable {
         return lock.withLock { clients }.families(now: now)
     }
 
-    // MARK: Groups
-
-    /// Whether metrics were requested recently enough to keep tracking consumer lag.
-    var isWatched: Bool {
-        lock.withLock { lastRequested.map { clock.now.monotonicNs - $0 < Self.watchNs } ?? false }
-    }
-
-    /// Samples the end offsets of the partitions that groups consume, for the consumer lag metrics.
-    /// Returns the queries to send to other brokers for the partitions that they lead, and whether
-    /// groups consume any partition.
-    func sampleGroupLag(_ view: BrokerView) -> (questions: [GroupLags.Question], hasAny: Bool) {
-        lagLock.withLock {
-            let questions = lags.look(view, now: clock.now)
-            return (questions, lags.isTracking || !questions.isEmpty)
-        }
-    }
-
-    /// Records the partition end offsets that another broker returned, for the consumer lag
-    /// metrics.
-    func take(_ ends: [TopicPartition: Int64], now: ClockReading) {
-        lagLock.withLock {
-            for (partition, end) in ends { lags.note(partition, end: end, now: now) }
-        }
-    }
-
-    /// Returns when an offset first became readable by consumers, or `nil` if that was not tracked.
-    func readableSince(_ offset: Int64, in partition: TopicPartition) -> Int64? {
-        lagLock.withLock { lags.readableSince(offset, in: partition) }
-    }
-
     // MARK: Output
 
     /// Whether the node is the active controller or in contact with it, as of the last report. It
@@ -156,21 +118,22 @@ final class MetricsAggregator: @unchecked Sendable {
     }
 
     /// Returns the metrics of the node's threads, partitions and groups.
-    func metrics(_ view: BrokerView, _ scheme: NamingScheme, listeners: [String]) -> [MetricFamily]
-    {
+    func metrics(
+        _ view: BrokerView, _ groups: [GroupLag], _ scheme: NamingScheme, _ detail: MetricsDetail,
+        listeners: [String]
+    ) -> [MetricFamily] {
         let now = clock.now
         let (reports, controllers, quorumTraffic, cleaner) = lock.withLock {
-            lastRequested = now.monotonicNs
-            return (
+            (
                 loops.sorted { $0.key < $1.key }.map(\.value), self.controllers,
                 self.quorumTraffic, retiredCleanerTotals.joined(with: cleaners.values)
             )
         }
-        let groups = lagLock.withLock { lags.lags(view, now: now) }
         var metrics = NodeMetrics(
             view: view, loops: reports, controllers: controllers, quorumTraffic: quorumTraffic,
             cleaner: cleaner, groups: groups, scheme: scheme, now: now)
         metrics.listeners = listeners
+        metrics.detail = detail
         let waitedMs = lock.withLock { requested[.controller].map { clock.monotonicMs - $0 } ?? 0 }
         let blocked = MetricFamily(
             MetricName("martlet_controller_thread_blocked_seconds"), .gauge,

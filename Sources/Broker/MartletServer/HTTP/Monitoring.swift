@@ -39,9 +39,9 @@ struct Monitoring: Sendable {
     ) {
         let expiry = CertificateExpiry(certificates, log)
         let listeners = (configuration.bindings + configuration.controllerBindings).map(\.name)
-        let metrics: @Sendable (NamingScheme) -> [MetricFamily] = { scheme in
+        let metrics: @Sendable (NamingScheme, MetricsDetail) -> [MetricFamily] = { scheme, detail in
             let directories = shell.view.directories.statuses().map(\.path)
-            return shell.metrics(scheme, listeners: listeners + clients.added.names)
+            return shell.metrics(scheme, detail, listeners: listeners + clients.added.names)
                 + shell.memory.metrics() + denials.metrics() + ProcessMetrics.families() + [
                     shell.peerFaults.metric(),
                     expiry.metrics(),
@@ -58,7 +58,7 @@ struct Monitoring: Sendable {
             },
             clusterID: shell.view.settings.clusterID,
             isStalled: { !shell.view.stalledDirectories(now: Clock().monotonicNs).isEmpty },
-            readableSince: { shell.fold.readableSince($0, in: $1) })
+            readableSince: { shell.lags.readableSince($0, in: $1) })
         listener = configuration.http.flatMap { Self.listen($0, routes, log) }
         let started = Clock().wallMs
         exporter = configuration.otlp.map { settings in
@@ -67,7 +67,7 @@ struct Monitoring: Sendable {
                 log: log
             ) {
                 OTLPMetrics(
-                    metrics(.strimzi) + shell.fold.clientMetrics(), .strimzi,
+                    metrics(.strimzi, .full) + shell.fold.clientMetrics(), .strimzi,
                     of: .init(shell.view.settings, startMs: started, nowMs: Clock().wallMs))
             }
         }
@@ -79,7 +79,9 @@ struct Monitoring: Sendable {
         _ settings: HTTPSettings, _ routes: NodeRoutes, _ log: EventLog
     ) -> AdminListener? {
         do {
-            return try AdminListener(settings, respond: routes.response)
+            return try AdminListener(settings, respond: routes.reply) {
+                log.report(.http(.connectionLimitReached($0)))
+            }
         } catch {
             let address = "\(settings.host):\(settings.port)"
             log.report(.http(.listenerNotOpened(address: address, reason: error.reason)))

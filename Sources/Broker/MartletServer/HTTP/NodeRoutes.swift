@@ -6,7 +6,7 @@ import NIOHTTP1
 /// The HTTP routes that every node serves.
 struct NodeRoutes: Sendable {
     /// Returns the node's metrics.
-    let metrics: @Sendable (NamingScheme) -> [MetricFamily]
+    let metrics: @Sendable (NamingScheme, MetricsDetail) -> [MetricFamily]
     /// Returns the metrics that clients have pushed.
     let clientMetrics: @Sendable () -> [MetricFamily]
     /// Whether clients can connect.
@@ -23,25 +23,30 @@ struct NodeRoutes: Sendable {
     let readableSince: @Sendable (Int64, TopicPartition) -> Int64?
     let catchUp = CatchUp()
 
-    /// Returns the response to a request.
-    @Sendable func response(to request: HTTPRequestHead) -> AdminResponse {
+    /// Returns the reply to a request, without blocking.
+    @Sendable func reply(to request: HTTPRequestHead) -> AdminReply {
         let target = request.uri.split(
             separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         let path = target[0].split(separator: "/")
         let query = Self.parameters(in: target.dropFirst().first ?? "")
-        guard request.method == .GET else { return AdminResponse(.notFound) }
+        guard request.method == .GET else { return .immediate(AdminResponse(.notFound)) }
         switch path {
-        case ["metrics"]: return Self.response(to: request, query, with: metrics)
+        case ["metrics"]: return Self.reply(to: request, query, with: metrics)
         case ["metrics", "clients"]:
-            return Self.response(to: request, query) { _ in clientMetrics() }
-        case ["health"]: return .json("{\"status\":\"up\"}")
+            return Self.reply(to: request, query) { _, _ in clientMetrics() }
+        case ["health"]: return .immediate(.json("{\"status\":\"up\"}"))
         case ["ready"]:
-            guard let obstacle = obstacle(query) else { return .json("{\"status\":\"ready\"}") }
-            return .json("{\"status\":\"\(obstacle)\"}", .serviceUnavailable)
+            let needsController = query["quorum"] != nil || query["in-sync"] != nil
+            return needsController ? .probe { readiness(query) } : .immediate(readiness(query))
         case _ where path.count == 4 && path[0] == "log-time":
-            return logTime(topic: path[1], partition: path[2], offset: path[3])
-        default: return AdminResponse(.notFound)
+            return .scrape { logTime(topic: path[1], partition: path[2], offset: path[3]) }
+        default: return .immediate(AdminResponse(.notFound))
         }
+    }
+
+    private func readiness(_ query: [String: String]) -> AdminResponse {
+        guard let obstacle = obstacle(query) else { return .json("{\"status\":\"ready\"}") }
+        return .json("{\"status\":\"\(obstacle)\"}", .serviceUnavailable)
     }
 
     /// Returns the first value of each parameter, which is empty if it has none.
@@ -75,21 +80,35 @@ struct NodeRoutes: Sendable {
                 + "\"readableSinceMs\":\(time.map(String.init) ?? "null")}")
     }
 
-    /// Responds with the metrics, using the naming scheme in the query and the format in the
-    /// `Accept` header.
-    private static func response(
+    /// Replies with the metrics, using the naming scheme and the level of detail in the query, and
+    /// the format and the encoding that the headers accept.
+    private static func reply(
         to request: HTTPRequestHead, _ query: [String: String],
-        with families: (NamingScheme) -> [MetricFamily]
-    ) -> AdminResponse {
+        with families: @escaping @Sendable (NamingScheme, MetricsDetail) -> [MetricFamily]
+    ) -> AdminReply {
         let names = query["names"] ?? NamingScheme.strimzi.rawValue
         guard let scheme = NamingScheme(rawValue: names) else {
-            let known = NamingScheme.allCases.map(\.rawValue).joined(separator: ", ")
-            return .rejection("unknown naming scheme names=\(names); valid values: \(known)")
+            return rejection(of: "naming scheme names=\(names)", NamingScheme.allCases)
+        }
+        let level = query["detail"] ?? MetricsDetail.full.rawValue
+        guard let detail = MetricsDetail(rawValue: level) else {
+            return rejection(of: "level detail=\(level)", MetricsDetail.allCases)
         }
         let format = MetricsFormat(accept: request.headers["Accept"].joined(separator: ", "))
-        return AdminResponse(
-            .ok, contentType: format.contentType,
-            body: .metrics(MetricsText(families(scheme), format, scheme)))
+        let encodings = request.headers["Accept-Encoding"].joined(separator: ", ")
+        return .scrape {
+            let body = MetricsBody(
+                MetricsText(families(scheme, detail), format, scheme),
+                isCompressed: HeaderPreferences(encodings).acceptsGzip)
+            return AdminResponse(.ok, contentType: format.contentType, body: .metrics(body))
+        }
+    }
+
+    private static func rejection(
+        of parameter: String, _ valid: [some RawRepresentable<String>]
+    ) -> AdminReply {
+        let known = valid.map(\.rawValue).joined(separator: ", ")
+        return .immediate(.rejection("unknown \(parameter); valid values: \(known)"))
     }
 }
 

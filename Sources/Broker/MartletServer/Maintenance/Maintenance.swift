@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import CFileCalls
 import NIOCore
 import PartitionCells
@@ -71,8 +72,8 @@ final class Maintenance: Sendable {
             onRequest(.descriptors, second) {
                 shell.files.closeIdleFilesIfScarce() ? .again : .done
             },
-            Job(task: .groupLag, delay: second, period: nil) {
-                guard shell.fold.isWatched else { return .done }
+            Job(task: .groupLag, delay: .milliseconds(GroupLags.sampleIntervalMs), period: nil) {
+                guard shell.lags.isWatched else { return .done }
                 return .blocking { shell.sampleGroupLag() }
             },
             Job(task: .heap, delay: Self.quietTime * 2, period: nil) { [self] in trimHeap() },

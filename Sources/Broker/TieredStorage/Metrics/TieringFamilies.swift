@@ -37,13 +37,14 @@ package struct TieringFamilies {
     private static let tieringWindowMs: Int64 = 60_000
 
     /// Returns every metric with its samples.
-    package func all() -> [MetricFamily] {
+    package func all(_ detail: MetricsDetail) -> [MetricFamily] {
         let rows = values.partitions.sorted { $0.key < $1.key }.compactMap { row($0.key, $0.value) }
         let stopped = MetricFamily(
             MetricName("martlet_remote_stopped_partitions"), .gauge,
             "Partitions that this node leads, and whose tiering has stopped with an error.",
             rows.count { $0.state.problem != nil })
-        return tieredTopicFamilies(rows) + tieredSizeFamilies(rows) + taskFamilies()
+        let sizes = detail == .full ? tieredSizeFamilies(rows) : []
+        return tieredTopicFamilies(rows) + sizes + taskFamilies()
             + throttleFamilies() + recoveryPointFamilies() + [stopped]
     }
 

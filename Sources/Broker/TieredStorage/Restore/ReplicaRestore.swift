@@ -154,7 +154,7 @@ final class ReplicaRestore {
         try log.deleteRecords(before: catalog.logStartOffset)
         // A link continues its copy, and needs a log with only the source's batches.
         let isCopy = context.controller.logConfig(of: log.topicPartition.topic).access.isCopy
-        let open = log.activeProducers().filter { !isCopy && $0.currentTxnFirstOffset != nil }
+        let open = isCopy ? [] : log.producersInTransaction()
         for producer in open {
             let marker = TransactionMarker(
                 isCommit: false, coordinatorEpoch: max(0, producer.coordinatorEpoch))

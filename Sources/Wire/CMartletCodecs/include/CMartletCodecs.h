@@ -62,6 +62,8 @@ mc_status mc_zstd_decompress(
 // Each compressor appends to `out`. Returns MC_OK or MC_FAILED.
 
 mc_status mc_gzip_compress(const void *bytes, size_t count, int level, mc_buffer *out);
+// Deflate blocks without a wrapper. None is marked as the last, and they end at a byte boundary.
+mc_status mc_deflate_blocks(const void *bytes, size_t count, int level, mc_buffer *out);
 // One raw snappy block prefixed with its length as a big-endian 32-bit integer.
 mc_status mc_snappy_compress(const void *bytes, size_t count, mc_buffer *out);
 // One frame of independent 64 KiB blocks. Level 0 is the fast compressor, 3 to 12 are LZ4 HC.

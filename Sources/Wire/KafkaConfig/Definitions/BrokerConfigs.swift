@@ -3,7 +3,7 @@ public enum BrokerConfigs {
     /// Every key, including internal and dynamic-only ones.
     public static let all: [ConfigDefinition] =
         node + network + log + replication + groups + shareGroups + transactions + tieredStorage
-        + quotas + security + sasl + martlet + healing + remoteStore + TableConfigs.node
+        + quotas + security + sasl + martlet + healing + limits + remoteStore + TableConfigs.node
 
     private static let byName = ConfigTable(all)
 

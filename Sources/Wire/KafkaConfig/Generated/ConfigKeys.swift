@@ -381,8 +381,13 @@ extension ConfigKey<Int64?> {
     public static var logRetentionMs: Self { Self("log.retention.ms") }
     public static var logRollJitterMs: Self { Self("log.roll.jitter.ms") }
     public static var logRollMs: Self { Self("log.roll.ms") }
+    public static var martletAclsMax: Self { Self("martlet.acls.max") }
+    public static var martletClientIDsMax: Self { Self("martlet.client.ids.max") }
+    public static var martletGroupsMax: Self { Self("martlet.groups.max") }
     public static var martletMemoryMax: Self { Self("martlet.memory.max") }
+    public static var martletProducerIDsMax: Self { Self("martlet.producer.ids.max") }
     public static var martletRemoteDeleting: Self { Self("martlet.remote.deleting") }
+    public static var martletTransactionalIDsMax: Self { Self("martlet.transactional.ids.max") }
     public static var numNetworkThreads: Self { Self("num.network.threads") }
     public static var numReplicaAlterLogDirsThreads: Self { Self("num.replica.alter.log.dirs.threads") }
     public static var saslLoginConnectTimeoutMs: Self { Self("sasl.login.connect.timeout.ms") }

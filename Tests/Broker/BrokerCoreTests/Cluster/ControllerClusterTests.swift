@@ -352,7 +352,7 @@ import Testing
     @Test func writesLargeSnapshotInBackground() throws {
         let cluster = try TestCluster { _, options in options.snapshotBytes = 1 }
         for node in cluster.nodes.values {
-            node.controller.snapshots.maxInlinePartitions = -1
+            node.controller.snapshots.maxInlineEntries = -1
             node.holdsJobs = true
         }
         try cluster.runUntilServing()

@@ -36,7 +36,7 @@ private func damage(_ suffix: String, on disk: MemoryFileSystem) throws -> Strin
     func onlyNodeRepairsItselfFromMemory(suffix: String, isLarge: Bool) throws {
         let node = try TestNode { if suffix != ".log" { $0.snapshotBytes = 1 } }
         try node.connect().createTopic("t")
-        if isLarge { node.controller.snapshots.maxInlinePartitions = 0 }
+        if isLarge { node.controller.snapshots.maxInlineEntries = 0 }
         node.holdsJobs = true
         node.controller.metadataDamaged(
             path: try damage(suffix, on: node.fileSystem), reason: "CRC")

@@ -1,3 +1,4 @@
+import BrokerMetrics
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
@@ -168,11 +169,12 @@ import Testing
     @Test func lagMetricsExcludeFinishedRecords() throws {
         try reset(to: 0)
         _ = try client.call(WriteShareGroupStateRequest([.init(.write, key, write)]))
-        let lags = GroupLags()
-        for question in lags.look(node.view, now: node.clock.now) {
-            node.loops[0].ask(question, now: node.clock.now) { _, _ in }
+        var sampled = 0
+        for group in node.view.shareGroupIDs() {
+            node.loops[0].sampleShareGroup(group, now: node.clock.now) { sampled += 1 }
         }
-        let positions = lags.lags(node.view, now: node.clock.now).flatMap(\.positions)
+        #expect(sampled == 1)
+        let positions = GroupLags().scrape(node).flatMap(\.positions)
         #expect(positions.map { [$0.offset, $0.lag] } == [[3, 5]])
     }
 

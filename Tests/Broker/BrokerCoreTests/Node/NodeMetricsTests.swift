@@ -202,8 +202,8 @@ import Testing
         let client = node.connect()
         let lags = GroupLags()
         func look() -> [GroupLag] {
-            #expect(lags.look(node.view, now: node.clock.now).isEmpty)
-            return lags.lags(node.view, now: node.clock.now)
+            #expect(lags.sample(node.view, now: node.clock.now).queries.isEmpty)
+            return lags.scrape(node)
         }
         try client.produce(["a", "b"], to: "words")
         try client.commit(2, group: "g-1")
@@ -235,7 +235,7 @@ import Testing
         try client.commit(1, group: "g-1")
         node.advance(ms: 3_600_000)
         let lags = GroupLags()
-        let positions = lags.lags(node.view, now: node.clock.now).first?.positions
+        let positions = lags.scrape(node).first?.positions
         #expect(positions?.map(\.lag) == [2])
         #expect(positions?.map(\.lagMs) == [3_600_000])
     }

@@ -287,6 +287,22 @@ import Testing
         #expect(peer.failures == [1: .timedOut] && peer.closes == 1)
     }
 
+    @Test(arguments: [false, true]) func onlyALinkClosesAnUnusedConnection(isLink: Bool) throws {
+        var peer = ScriptedPeer()
+        let link = try LinkSettings(name: "east", values: ["bootstrap.servers": "other:9092"])
+        peer.endpoint.link = isLink ? link.connection : nil
+        peer.submit(1)
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...13])
+        let request = try #require(peer.takeSent().first)
+        peer.answer(request, ControllerlessMetadata.body(version: request.version))
+        peer.advance(ms: PeerConnectionCore.linkIdleNs / 1_000_000 - 1)
+        #expect(peer.closes == 0)
+        peer.advance(ms: 1)
+        #expect(peer.closes == (isLink ? 1 : 0) && peer.connections.nextDeadline == nil)
+        peer.submit(2)
+        #expect(peer.connects == (isLink ? 2 : 1) && peer.failures.isEmpty)
+    }
+
     @Test func queuedRequestTimesOutWhileConnecting() {
         var peer = ScriptedPeer()
         peer.submit(1, timeoutMs: 100)

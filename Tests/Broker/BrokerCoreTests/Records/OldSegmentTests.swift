@@ -1,9 +1,9 @@
 import KafkaProtocol
 import KafkaWire
-import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import LogStorage
 @testable import PartitionCells
 
 /// Tests that no thread blocks on the disk while it holds the lock of a log with many segments,
@@ -72,7 +72,7 @@ import Testing
         #expect(waits <= 50)
     }
 
-    @Test func releasesLockAfterEachSegment() throws {
+    @Test func releasesLockAfterAFewSegments() throws {
         for name in try node.fileSystem.list("/data/old-0") {
             try node.fileSystem.open("/data/old-0/" + name, .read).prefetch(at: 0, count: 1 << 20)
         }
@@ -82,7 +82,7 @@ import Testing
             return try replica.log.maxTimestampOffset()
         }
         // The timestamps of the active segment were loaded at startup.
-        #expect(turns == Self.segments - 1)
+        #expect(turns == (Self.segments - 2) / ReadAccess.maxSurveys + 1)
     }
 
     @Test func lookupBlocksAfterRepeatedEviction() throws {

@@ -71,9 +71,15 @@ final class TestNode {
     private(set) var validations: [BackgroundJob] = []
     /// While true, jobs for I/O threads wait for `runJobs`.
     var holdsJobs: Bool
+    /// Whether the later steps of the controller's large tasks wait for `runTimers`.
+    var holdsSteps = false
     /// While true, requests for the controller thread wait for `runControllerJobs`.
     var holdsControllerJobs = false
     private(set) var controllerJobs: [ControllerJob] = []
+    /// While true, the slices of long tasks wait for `runSlice`.
+    var holdsSlices = false
+    /// The number of jobs that event loops have passed to I/O threads.
+    private(set) var backgroundJobCount = 0
     /// Whether the node accepts clients.
     private(set) var serves = false
     private(set) var jobs: [DiskJob] = []
@@ -365,6 +371,12 @@ final class TestNode {
         carryOut(controller.takeEffects())
     }
 
+    /// Runs one slice that was held on the first loop, and returns whether there was one.
+    func runSlice() -> Bool {
+        defer { settle() }
+        return loops[0].runSlice(now: clock.now)
+    }
+
     /// Runs the oldest validation job that was held.
     func runValidation() {
         guard !validations.isEmpty else { return }
@@ -384,8 +396,14 @@ final class TestNode {
                     isQuiet = false
                     carryOut(effect, of: loop)
                 }
+                if !holdsSlices, loop.runSlice(now: clock.now) { isQuiet = false }
             }
             if carryOutTiering() { isQuiet = false }
+            if !holdsSteps, controller.hasDueStep {
+                isQuiet = false
+                controller.continueWork()
+                carryOut(controller.takeEffects())
+            }
         }
     }
 
@@ -428,6 +446,7 @@ final class TestNode {
         case .background(let job) where job.isValidation && holdsValidations:
             validations.append(job)
         case .background(let job):
+            backgroundJobCount += 1
             let (result, effects) = job.run()
             wake(effects.wakes)
             for (directory, error) in effects.failures {

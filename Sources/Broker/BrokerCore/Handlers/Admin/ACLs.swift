@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 
@@ -16,11 +17,13 @@ private struct ACLHandler {
     unowned let loop: any RequestServices
 
     func describeAcls(_ request: DescribeAclsRequest, _ context: RequestContext) {
-        let isDisabled = loop.view.authorizer == nil
-        loop.respond(
-            isDisabled
-                ? request.errorResponse(.securityDisabled) : loop.view.image.describeACLs(request),
-            to: context)
+        guard loop.view.authorizer != nil else {
+            return loop.respond(request.errorResponse(.securityDisabled), to: context)
+        }
+        let isLarge = loop.view.image.examinesMoreACLs(than: WorkBudget.slice, for: request)
+        loop.respond(to: context, work: isLarge ? .max : 1) { view, _ in
+            view.image.describeACLs(request)
+        }
     }
 }
 
@@ -37,7 +40,7 @@ extension CreateAclsRequest: ControllerRequest {
         guard active.decider.settings.authorization != nil else {
             return errorResponse(.securityDisabled)
         }
-        return active.decide { $0.createACLs(self, using: &$1) }
+        return active.decide { active.limited($0.createACLs(self, using: &$1), context) }
     }
     var emptyResponse: CreateAclsResponse {
         CreateAclsResponse(results: creations.map { _ in .init() })
@@ -50,11 +53,16 @@ extension CreateAclsResponse: RejectableResponse {
 extension CreateAclsResponse.AclCreationResult: ResponseItem {}
 
 extension DeleteAclsRequest: ControllerRequest {
+    /// Without an authorizer there are no steps.
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        guard active.decider.settings.authorization != nil else {
-            return errorResponse(.securityDisabled)
+        errorResponse(.securityDisabled)
+    }
+    func steps(for controller: Controller, _ context: DecisionContext) -> RequestSteps? {
+        guard controller.settings.authorization != nil else { return nil }
+        var deletion = ACLDeletion(self, in: controller.image)
+        return { active in
+            deletion.step(in: active.image).map { decision in active.decide { _, _ in decision } }
         }
-        return active.decide { controller, _ in controller.deleteACLs(self) }
     }
     var emptyResponse: DeleteAclsResponse {
         DeleteAclsResponse(filterResults: filters.map { _ in .init() })

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaText
@@ -48,15 +49,15 @@ private struct DelegationTokenHandler {
             return loop.respond(DescribeDelegationTokenResponse(errorCode: error), to: context)
         }
         let own = context.requester.principal.description
-        let response = loop.view.controller.describeDelegationTokens(
-            request, version: context.apiVersion
-        ) { token in
-            ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
-                || loop.allows(
-                    .describe, .delegationToken, token.tokenID, context, auditsDenial: false)
-                || loop.allows(.describeTokens, .user, token.owner, context, auditsDenial: false)
+        let count = loop.view.image.security.delegationTokens.count
+        loop.respond(to: context, work: count * WorkBudget.operation) { view, permits in
+            view.controller.describeDelegationTokens(request, version: context.apiVersion) {
+                token in
+                ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
+                    || permits(.describe, .delegationToken, token.tokenID, false)
+                    || permits(.describeTokens, .user, token.owner, false)
+            }
         }
-        loop.respond(response, to: context)
     }
 }
 

@@ -21,8 +21,17 @@ private struct DeleteRecordsHandler {
     unowned let loop: any RequestServices
 
     func deleteRecords(_ request: DeleteRecordsRequest, _ context: RequestContext) {
-        let found = UTF8Dictionary(
-            request.topics.map { ($0.name, loop.topic(named: $0.name, for: .delete, context)) })
+        loop.collect(request.topics, now: context.now) { topic, now, done in
+            done((topic.name, loop.topic(named: topic.name, for: .delete, context)), now)
+        } then: { found, now in
+            delete(request, UTF8Dictionary(found), context.at(now))
+        }
+    }
+
+    private func delete(
+        _ request: DeleteRecordsRequest, _ found: UTF8Dictionary<FoundTopic>,
+        _ context: RequestContext
+    ) {
         let cells = request.topics.flatMap { topic in
             topic.partitions.compactMap { found[topic.name]?[$0.partitionIndex] }
         }

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
 
 extension API {
@@ -54,31 +55,36 @@ private struct DescribeClusterHandler {
     func describeTopicPartitions(
         _ request: DescribeTopicPartitionsRequest, _ context: RequestContext
     ) {
-        let auditsDenial = !request.topics.isEmpty
-        var response = loop.view.cluster(for: context).describeTopicPartitions(
-            request, limit: loop.view.settings.maxPartitionsPerResponse
-        ) { loop.allows(.describe, .topic, $0, context, auditsDenial: auditsDenial) }
-        for index in response.topics.indices {
-            guard let name = response.topics[index].name,
-                response.topics[index].errorCode != KafkaError.topicAuthorizationFailed.rawValue
-            else { continue }
-            response.topics[index].topicAuthorizedOperations = loop.view.operations(
-                on: .topic, name, context)
+        let isNamed = !request.topics.isEmpty
+        let topics = isNamed ? request.topics.count : loop.view.image.topics.count
+        loop.respond(to: context, work: topics * WorkBudget.operation) { view, permits in
+            var response = view.cluster(for: context).describeTopicPartitions(
+                request, limit: view.settings.maxPartitionsPerResponse
+            ) { permits(.describe, .topic, $0, isNamed) }
+            for index in response.topics.indices {
+                guard let name = response.topics[index].name,
+                    response.topics[index].errorCode != KafkaError.topicAuthorizationFailed.rawValue
+                else { continue }
+                response.topics[index].topicAuthorizedOperations = view.operations(
+                    on: .topic, name, context)
+            }
+            return response
         }
-        loop.respond(response, to: context)
     }
 
     /// ListConfigResources (key 74).
     func listConfigResources(_ request: ListConfigResourcesRequest, _ context: RequestContext) {
-        loop.respond(
-            loop.view.cluster(for: context).listConfigResources(
-                request, version: context.apiVersion),
-            to: context)
+        let image = loop.view.image
+        loop.respond(to: context, work: image.topics.count + image.configs.count) { view, _ in
+            view.cluster(for: context).listConfigResources(request, version: context.apiVersion)
+        }
     }
 
     /// DescribeClientQuotas (48): the quotas in the metadata.
     func describeClientQuotas(_ request: DescribeClientQuotasRequest, _ context: RequestContext) {
-        loop.respond(loop.view.image.describeClientQuotas(request), to: context)
+        let count = request.exactEntity == nil ? loop.view.image.quotas.count : 1
+        loop.respond(to: context, work: count) { view, _ in view.image.describeClientQuotas(request)
+        }
     }
 
     /// DescribeUserScramCredentials (50): the users that have credentials in the metadata, without
@@ -86,6 +92,9 @@ private struct DescribeClusterHandler {
     func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest, _ context: RequestContext
     ) {
-        loop.respond(loop.view.image.describeUserScramCredentials(request), to: context)
+        let named = request.users?.count ?? 0
+        loop.respond(to: context, work: named > 0 ? named : loop.view.image.security.scram.count) {
+            view, _ in view.image.describeUserScramCredentials(request)
+        }
     }
 }

@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaText
 import KafkaWire
+import PartitionCells
 
 extension API {
     static let describeLogDirs = API(DescribeLogDirsRequest.self, needsOfCluster: .describe) {
@@ -26,16 +27,18 @@ private struct DescribeLogDirsHandler {
                     Set($0.flatMap(\.partitions))
                 }
             }
-            let results = view.directories.statuses().map { status in
-                describe(status, view, wanted)
-            }
+            let cells =
+                wanted?.keys.flatMap { view.topic(named: $0)?.partitions.compactMap { $0 } ?? [] }
+                ?? view.allCells
+            let results = view.directories.statuses().map { describe($0, cells, view, wanted) }
             return DescribeLogDirsResponse(results: results)
         }
     }
 }
 
 private func describe(
-    _ status: DirectoryStatus, _ view: BrokerView, _ wanted: UTF8Dictionary<Set<Int32>>?
+    _ status: DirectoryStatus, _ cells: [PartitionCell], _ view: BrokerView,
+    _ wanted: UTF8Dictionary<Set<Int32>>?
 ) -> DescribeLogDirsResponse.DescribeLogDirsResult {
     var result = DescribeLogDirsResponse.DescribeLogDirsResult()
     result.logDir = status.path
@@ -48,8 +51,7 @@ private func describe(
     func isWanted(_ partition: TopicPartition) -> Bool {
         wanted == nil || wanted?[partition.topic]?.contains(partition.partition) == true
     }
-    for cell in view.allCells
-    where cell.logDirectory == status.path && isWanted(cell.topicPartition) {
+    for cell in cells where cell.logDirectory == status.path && isWanted(cell.topicPartition) {
         found[cell.topicPartition.topic, default: []].append(
             .init(
                 partitionIndex: cell.topicPartition.partition,

@@ -40,29 +40,45 @@ struct StatusRequest {
     /// The configuration keys after `key`.
     var arguments: [String] { Array(resource.configurationKeys?.dropFirst() ?? []) }
 
-    /// Completes `result`, or returns `nil` if the feature sends the response itself. Only a key
-    /// with arguments may do that, because its resource is the request's only one.
-    func serve(_ result: Result) -> Result? {
-        if let denial { return failure(denial) }
-        let entries: [StatusEntry]
-        switch key {
-        case .share: entries = shareEntries
-        case .tier:
-            entries = loop.view.tierStatuses(now: context.now.wallMs)
-                .filter { mayDescribe($0.partition.topic) }.map(\.entry)
-        case .scrub:
-            var status = loop.view.scrub?.report(with: loop.view.damage?.repairs ?? [])
-            status?.hide(unless: mayDescribe)
-            entries = status?.entries ?? []
-        case .recoveryPoint: entries = recoveryPointEntries
-        case .link: entries = linkEntries
-        case .linkDryRun: return startDryRun()
-        case .backup, .pointStep: return startPointWork()
-        case .comparison: return startComparisonStep()
+    /// Completes the resource's result from the view, on any thread. The second argument returns
+    /// whether the response may mention a topic.
+    typealias Completion = @Sendable (Result, (String) -> Bool) -> Result
+
+    /// The estimated cost of the completion, in the units of `WorkBudget`.
+    var work: Int { key == .tier || key == .link ? loop.view.image.topics.partitionCount : 0 }
+
+    /// Returns the completion, or `nil` if the feature sends the response itself. Only a key with
+    /// arguments may do that, because its resource is the request's only one.
+    func serve() -> Completion? {
+        func fixed(_ result: Result?) -> Completion? {
+            guard let result else { return nil }
+            return { _, _ in result }
         }
-        var result = result
-        result.configs = Self.configs(entries)
-        return result
+        if let denial { return fixed(failure(denial)) }
+        let view = loop.view
+        let entries: @Sendable ((String) -> Bool) -> [StatusEntry]
+        switch key {
+        case .share: entries = { [shareEntries] _ in shareEntries }
+        case .tier:
+            entries = { [nowMs = context.now.wallMs] mayDescribe in
+                view.tierStatuses(now: nowMs).filter { mayDescribe($0.partition.topic) }.map(
+                    \.entry)
+            }
+        case .scrub:
+            var status = view.scrub?.report(with: view.damage?.repairs ?? [])
+            status?.hide(unless: mayDescribe)
+            entries = { [all = status?.entries ?? []] _ in all }
+        case .recoveryPoint: entries = { [recoveryPointEntries] _ in recoveryPointEntries }
+        case .link: entries = linkEntries
+        case .linkDryRun: return fixed(startDryRun())
+        case .backup, .pointStep: return fixed(startPointWork())
+        case .comparison: return fixed(startComparisonStep())
+        }
+        return { result, mayDescribe in
+            var result = result
+            result.configs = Self.configs(entries(mayDescribe))
+            return result
+        }
     }
 
     private var denial: KafkaError? {

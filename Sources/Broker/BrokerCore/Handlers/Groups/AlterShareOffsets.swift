@@ -30,6 +30,10 @@ private struct AlterShareOffsetsHandler {
         case .failure(let error):
             return loop.respond(AlterShareGroupOffsetsResponse.failure(error), to: context)
         }
+        if let message = loop.view.rejection(ofCreating: request.groupID, in: cell, context) {
+            let error = ShareStateError(code: .policyViolation, message: message)
+            return loop.respond(AlterShareGroupOffsetsResponse.failure(error), to: context)
+        }
         let ticket = loop.suspend(context)
         var reset = OffsetReset(request) { topicID(of: $0, context) }
         reset.checkPartitions(in: loop.view.image)

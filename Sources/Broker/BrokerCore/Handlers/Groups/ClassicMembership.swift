@@ -22,7 +22,9 @@ private struct ClassicGroupHandler {
     unowned let loop: any CoordinatorServices
 
     func joinGroup(_ request: JoinGroupRequest, _ context: RequestContext) {
-        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
+        let shard = loop.groupShard(of: request.groupID, for: .read, context)
+        let created = request.memberID.isEmpty ? request.groupID : nil
+        loop.coordinate(shard, creating: created, context) {
             JoinGroupResponse(errorCode: $0.rawValue, memberID: request.memberID)
                 .fitting(context.apiVersion)
         } _: { machine, caller, now in

@@ -29,7 +29,9 @@ private struct ConsumerGroupHandler {
         }
         let shard = loop.groupShard(
             of: request.groupID, subscribingTo: request.subscribedTopicNames ?? [], context)
-        loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
+        let created = request.memberEpoch == 0 ? request.groupID : nil
+        loop.coordinate(shard, creating: created, context, failed: errorResponse) {
+            machine, caller, now in
             machine.consumerHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }

@@ -54,12 +54,12 @@ private struct DescribeShareOffsetsHandler {
             }
             return loop.respond(DescribeShareGroupOffsetsResponse(groups: groups), to: context)
         }
-        let ticket = loop.suspend(context)
-        collect(requested, now: context.now) { group, done in
-            describe(group, context, then: done)
-        } then: { (groups: [Group], now) in
-            loop.completed(
-                ticket, message: DescribeShareGroupOffsetsResponse(groups: groups), now: now)
+        loop.collect(requested, now: context.now) { group, now, done in
+            describe(group, context.at(now), then: done)
+        } then: { (groups: [Group], _) in
+            loop.respond(to: context, work: groups.count * WorkBudget.operation) { _, _ in
+                DescribeShareGroupOffsetsResponse(groups: groups)
+            }
         }
     }
 

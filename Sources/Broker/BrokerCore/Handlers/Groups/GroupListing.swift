@@ -24,42 +24,35 @@ private struct GroupAdminHandler {
     unowned let loop: any ShareServices
 
     func listGroups(_ request: ListGroupsRequest, _ context: RequestContext) {
-        let cells = loop.view.coordinators.groups.sorted { $0.key < $1.key }.map(\.value)
-        let parts = cells.map { cell in
-            GatheredPart<GroupMachine>(cell: .success(cell)) {
-                // Ignore NOT_COORDINATOR: the broker that now leads this partition lists its
-                // groups.
-                ListGroupsResponse(errorCode: $0 == .notCoordinator ? 0 : $0.rawValue)
-            } operation: { machine, caller, _ in
-                machine.listGroups(request, caller)
-            }
-        }
         let seesAll = loop.allows(
             .describe, .cluster, ACLResource.clusterName, context, auditsDenial: false)
-        loop.gather(context, parts) { [view = loop.view] parts in
-            let lists = parts.compactMap { $0 as? ListGroupsResponse }
-            if let failed = lists.first(where: { $0.errorCode != 0 }) {
-                return ListGroupsResponse(errorCode: failed.errorCode)
+        loop.list(loop.view.coordinators.groups, context, id: \.groupID) {
+            machine, _, sweep, budget in
+            machine.listGroups(request, &sweep, &budget)
+        } response: { (listed: Result<[ListGroupsResponse.ListedGroup], _>, view) in
+            switch listed {
+            case .failure(let error): ListGroupsResponse(errorCode: error.rawValue)
+            case .success(let groups):
+                ListGroupsResponse(
+                    groups: groups.filter {
+                        seesAll
+                            || view.allows(
+                                .describe, .group, $0.groupID, context, auditsDenial: false)
+                    })
             }
-            return ListGroupsResponse(
-                groups: lists.flatMap(\.groups).filter {
-                    seesAll
-                        || view.allows(.describe, .group, $0.groupID, context, auditsDenial: false)
-                })
         }
     }
 
     func describeGroups(_ request: DescribeGroupsRequest, _ context: RequestContext) {
         let version = context.apiVersion
-        let parts = request.groups.map { group in
+        let includesOperations = version >= 3 && request.includeAuthorizedOperations
+        loop.gather(request.groups, context) { group in
             GatheredPart<GroupMachine>(cell: loop.groupShard(of: group, for: .describe, context)) {
                 DescribeGroupsResponse.refusal($0, of: group)
             } operation: { machine, caller, _ in
                 machine.describeGroup(group, version: version, caller)
             }
-        }
-        let includesOperations = version >= 3 && request.includeAuthorizedOperations
-        loop.gather(context, parts) { [view = loop.view] parts in
+        } merge: { parts, view in
             var groups = parts.flatMap { ($0 as? DescribeGroupsResponse)?.groups ?? [] }
             if includesOperations {
                 for index in groups.indices where groups[index].errorCode == 0 {
@@ -74,8 +67,8 @@ private struct GroupAdminHandler {
     func deleteGroups(_ request: DeleteGroupsRequest, _ context: RequestContext) {
         var seen: UTF8Set = []
         let groups = request.groupsNames.filter { seen.insert($0).inserted }
-        collect(groups, now: context.now) { group, done in
-            prepareDeletion(of: group, context, then: done)
+        loop.collect(groups, now: context.now) { group, now, done in
+            prepareDeletion(of: group, context.at(now), then: done)
         } then: { (shards: [Shard], now) in
             delete(groups, in: shards, context.at(now))
         }
@@ -102,14 +95,13 @@ private struct GroupAdminHandler {
     }
 
     private func delete(_ groups: [String], in shards: [Shard], _ context: RequestContext) {
-        let parts = zip(groups, shards).map { group, shard in
+        loop.gather(Array(zip(groups, shards)), context) { group, shard in
             GatheredPart<GroupMachine>(cell: shard) {
                 DeleteGroupsResponse.result($0, of: group)
             } operation: { machine, caller, _ in
                 machine.deleteGroup(group, caller)
             }
-        }
-        loop.gather(context, parts) { parts in
+        } merge: { parts, _ in
             DeleteGroupsResponse(
                 results: parts.flatMap { ($0 as? DeleteGroupsResponse)?.results ?? [] })
         }
@@ -125,7 +117,7 @@ protocol GroupDescribeResponse: KafkaMessage {
 }
 
 /// The description of one consumer, streams or share group.
-protocol GroupDescribeResult: ResponseItem {
+protocol GroupDescribeResult: ResponseItem, SendableMetatype {
     var groupID: String { get }
     var authorizedOperations: Int32 { get set }
     /// The topics that the description reveals, on which the client needs DESCRIBE permission.
@@ -140,14 +132,13 @@ extension CoordinatorServices {
         includesOperations: Bool, topicDenial: String,
         _ describe: @escaping (GroupMachine, String, Caller) -> Void
     ) {
-        let parts = ids.map { id in
+        gather(ids, context) { [unowned self] id in
             GatheredPart<GroupMachine>(
                 cell: isSupported
                     ? groupShard(of: id, for: .describe, context) : .failure(.unsupportedVersion),
                 failed: { Response.refusal($0, of: id) },
                 operation: { machine, caller, _ in describe(machine, id, caller) })
-        }
-        gather(context, parts) { [view = self.view] parts in
+        } merge: { parts, view in
             var response = Response()
             for var group in parts.compactMap({ $0 as? Response }).flatMap({ $0.groups }) {
                 if group.errorCode == 0,

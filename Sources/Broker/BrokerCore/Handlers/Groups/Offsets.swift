@@ -21,7 +21,9 @@ private struct GroupOffsetsHandler {
 
     func offsetCommit(_ request: OffsetCommitRequest, _ context: RequestContext) {
         let version = context.apiVersion
-        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
+        let shard = loop.groupShard(of: request.groupID, for: .read, context)
+        let created = request.generationIDOrMemberEpoch < 0 ? request.groupID : nil
+        loop.coordinate(shard, creating: created, context) {
             request.refusal($0, version: version)
         } _: { [view = loop.view] machine, caller, now in
             machine.commitOffsets(request, version: version, caller, now) {
@@ -34,7 +36,7 @@ private struct GroupOffsetsHandler {
     func offsetFetch(_ request: OffsetFetchRequest, _ context: RequestContext) {
         let version = context.apiVersion
         let groups = version >= 8 ? request.groups : [request.onlyGroup]
-        let parts = groups.map { group in
+        loop.gather(groups, context) { group in
             // Brokers read the tables' offsets for retention, and may have no other ACL (ADR 87).
             let isPeer =
                 group.groupID == TableOffsetQuery.group
@@ -55,8 +57,7 @@ private struct GroupOffsetsHandler {
                             .describe, .topic, $0, context, auditsDenial: group.topics != nil)
                 }
             }
-        }
-        loop.gather(context, parts) { parts in
+        } merge: { parts, _ in
             let found = parts.flatMap { ($0 as? OffsetFetchResponse)?.groups ?? [] }
             guard version < 8, let only = found.first else {
                 return OffsetFetchResponse(groups: found)

@@ -34,8 +34,8 @@ private struct ShareGroupStateHandler {
         // Kafka responds to an empty group id with no results.
         if operations.first?.key.groupID.isEmpty == true { operations = [] }
         let ticket = loop.suspend(context)
-        collect(operations, now: context.now) { operation, done in
-            loop.performLocally(operation, now: context.now) {
+        loop.collect(operations, now: context.now) { operation, now, done in
+            loop.performLocally(operation, now: now) {
                 done(ShareStateOutcome(operation.key, $0), $1)
             }
         } then: { (outcomes: [ShareStateOutcome], now) in

@@ -30,7 +30,9 @@ private struct ShareGroupHandler {
         }
         let shard = loop.groupShard(
             of: request.groupID, subscribingTo: request.subscribedTopicNames ?? [], context)
-        loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
+        let created = request.memberEpoch == 0 ? request.groupID : nil
+        loop.coordinate(shard, creating: created, context, failed: errorResponse) {
+            machine, caller, now in
             machine.shareHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }

@@ -46,7 +46,9 @@ private struct StreamsGroupHandler {
                 return loop.respond(errorResponse(.topicAuthorizationFailed), to: context)
             }
         }
-        loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
+        let created = request.memberEpoch == 0 ? request.groupID : nil
+        loop.coordinate(shard, creating: created, context, failed: errorResponse) {
+            machine, caller, now in
             machine.streamsHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }

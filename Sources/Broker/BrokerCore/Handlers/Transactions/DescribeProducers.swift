@@ -1,7 +1,10 @@
 import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
+import LogStorage
+import PartitionCells
 
 extension API {
     static let describeProducers = API(
@@ -12,49 +15,46 @@ extension API {
 /// DescribeProducers (key 61): a partition's active idempotent and transactional producers
 /// (KIP-664).
 private struct DescribeProducersHandler {
+    private typealias Found = (
+        response: DescribeProducersResponse.PartitionResponse, states: ProducerStates
+    )
+
     unowned let loop: any RequestServices
 
     func describeProducers(_ request: DescribeProducersRequest, _ context: RequestContext) {
-        let topics = request.topics.map { topic in
-            DescribeProducersResponse.TopicResponse(
-                name: topic.name,
-                partitions: topic.partitionIndexes.map { producers(topic.name, $0, context) })
+        loop.collect(request.topics, now: context.now) { topic, now, done in
+            done(topic.partitionIndexes.map { producers(topic.name, $0, context) }, now)
+        } then: { (found: [[Found]], _) in
+            let count = found.joined().reduce(0) { $0 + 1 + $1.states.count }
+            loop.respond(to: context, work: count) { _, _ in
+                DescribeProducersResponse(
+                    topics: zip(request.topics, found).map { topic, partitions in
+                        .init(name: topic.name, partitions: partitions.map { $0.listing($1) })
+                    })
+            }
         }
-        loop.respond(DescribeProducersResponse(topics: topics), to: context)
     }
 
-    private func producers(
-        _ topic: String, _ number: Int32, _ context: RequestContext
-    ) -> DescribeProducersResponse.PartitionResponse {
+    private func producers(_ topic: String, _ number: Int32, _ context: RequestContext) -> Found {
         var response = DescribeProducersResponse.PartitionResponse(partitionIndex: number)
         if let flaw = TopicName.flaw(of: topic) {
             response.errorCode = KafkaError.invalidTopicException.rawValue
             response.errorMessage = flaw
-            return response
+            return (response, ProducerStates())
         }
         let found = loop.topic(named: topic, for: .read, context)
         guard let cell = found[number] else {
             let error = found.denial ?? loop.view.lookupError(named: topic, number)
             response.errorCode = error.rawValue
             response.errorMessage = error.message
-            return response
+            return (response, ProducerStates())
         }
-        let replica = cell.enter()
-        defer { cell.leave() }
-        if case .offline = replica.role {
+        return cell.locked { replica in
+            guard case .offline = replica.role else {
+                return (response, replica.log.producerStates)
+            }
             response.errorCode = replica.unavailableError.rawValue
-            return response
+            return (response, ProducerStates())
         }
-        response.activeProducers = replica.log.activeProducers().map {
-            // After a batch, `lastTimestamp` also depends on this replica's clock.
-            let endsWithMarker = $0.coordinatorEpoch >= 0 && $0.currentTxnFirstOffset == nil
-            let batch = endsWithMarker ? nil : $0.lastBatch
-            return .init(
-                producerID: $0.producerID.rawValue, producerEpoch: Int32($0.producerEpoch),
-                lastSequence: $0.lastSequence, lastTimestamp: batch?.timestamp ?? $0.lastTimestamp,
-                coordinatorEpoch: $0.coordinatorEpoch,
-                currentTxnStartOffset: $0.currentTxnFirstOffset?.rawValue ?? -1)
-        }
-        return response
     }
 }

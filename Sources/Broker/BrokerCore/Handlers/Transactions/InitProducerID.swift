@@ -1,7 +1,9 @@
+import BrokerMetrics
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
+import PartitionCells
 
 extension API {
     /// Without a transactional id, the caller needs IDEMPOTENT_WRITE on the cluster or WRITE on any
@@ -32,6 +34,9 @@ private struct InitProducerIDHandler {
             guard mayWriteIdempotently(context) else {
                 return loop.respond(failure(.clusterAuthorizationFailed), to: context)
             }
+            guard expected.id != .none || !hasMaxProducerIDs(context) else {
+                return loop.respond(failure(.policyViolation), to: context)
+            }
             return loop.onController(
                 context,
                 .producerID { result in
@@ -45,7 +50,8 @@ private struct InitProducerIDHandler {
         guard !id.isEmpty else { return loop.respond(failure(.invalidRequest), to: context) }
         let version = context.apiVersion
         loop.coordinate(
-            loop.transactionShard(of: id, for: .write, context), context, failed: failure
+            loop.transactionShard(of: id, for: .write, context), creating: id, context,
+            failed: failure
         ) {
             machine, caller, now in
             machine.initProducerID(
@@ -61,6 +67,13 @@ private struct InitProducerIDHandler {
                     }
                 }, now)
         }
+    }
+
+    /// Returns whether `martlet.producer.ids.max` is reached. It applies here and not to Produce,
+    /// where a running producer that writes to another partition would look like a new one.
+    private func hasMaxProducerIDs(_ context: RequestContext) -> Bool {
+        guard let items = loop.view.items else { return false }
+        return items.rejection(of: .producerIDs, by: context.client) { items.producerIDs } != nil
     }
 
     /// Returns whether a client may write idempotently. This used to require its own ACL; since

@@ -17,15 +17,14 @@ private struct TransactionAdminHandler {
     unowned let loop: any CoordinatorServices
 
     func describeTransactions(_ request: DescribeTransactionsRequest, _ context: RequestContext) {
-        let parts = request.transactionalIDs.map { id in
+        loop.gather(request.transactionalIDs, context) { id in
             GatheredPart(
                 cell: loop.transactionShard(of: id, for: .describe, context),
                 failed: { description(of: id, .failure($0)) },
                 operation: { (machine: TransactionMachine, caller, _) in
                     machine.describe(id, Respondent(caller) { description(of: id, $0) })
                 })
-        }
-        loop.gather(context, parts) { [view = loop.view] responses in
+        } merge: { responses, view in
             var states = responses.flatMap {
                 ($0 as? DescribeTransactionsResponse)?.transactionStates ?? []
             }
@@ -49,27 +48,15 @@ private struct TransactionAdminHandler {
         filter.durationMs = request.durationFilter
         filter.states = request.stateFilters.compactMap { TransactionState(name: $0) }
         filter.matchesNoState = !request.stateFilters.isEmpty && filter.states.isEmpty
-        let shards = loop.view.coordinators.transactions.sorted { $0.key < $1.key }.map(\.value)
-        let parts = shards.map { [filter] shard in
-            GatheredPart(
-                cell: .success(shard), failed: { listing(.failure($0)) },
-                operation: { (machine: TransactionMachine, caller, now) in
-                    machine.list(filter, Respondent(caller) { listing($0) }, now)
-                })
-        }
         let unknown = request.stateFilters.filter { TransactionState(name: $0) == nil }
-        loop.gather(context, parts) { [view = loop.view] responses in
-            let listings = responses.compactMap { $0 as? ListTransactionsResponse }
+        loop.list(loop.view.coordinators.transactions, context, id: \.transactionalID) {
+            $0.list(filter, $1, &$2, &$3)
+        } response: { (listed: Result<[ListTransactionsResponse.TransactionState], _>, view) in
             var response = ListTransactionsResponse(unknownStateFilters: unknown)
-            // Fail the request only if a coordinator is still loading. Ignore NOT_COORDINATOR: a
-            // partition that this node no longer leads has nothing to list.
-            let loading = KafkaError.coordinatorLoadInProgress.rawValue
-            if listings.contains(where: { $0.errorCode == loading }) {
-                response.errorCode = loading
-            } else {
-                response.transactionStates = pattern.matching(
-                    listings.flatMap(\.transactionStates)
-                ).filter {
+            switch listed {
+            case .failure(let error): response.errorCode = error.rawValue
+            case .success(let states):
+                response.transactionStates = pattern.matching(states).filter {
                     view.allows(
                         .describe, .transactionalID, $0.transactionalID, context,
                         auditsDenial: false)
@@ -90,16 +77,6 @@ private func description(
         DescribeTransactionsResponse(transactionStates: [
             .init(errorCode: error.rawValue, transactionalID: id)
         ])
-    }
-}
-
-/// Builds the ListTransactions response for one partition of `__transaction_state`.
-private func listing(
-    _ result: Result<[ListTransactionsResponse.TransactionState], KafkaError>
-) -> any KafkaMessage {
-    switch result {
-    case .success(let states): ListTransactionsResponse(transactionStates: states)
-    case .failure(let error): ListTransactionsResponse(errorCode: error.rawValue)
     }
 }
 

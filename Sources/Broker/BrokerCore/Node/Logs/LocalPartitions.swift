@@ -86,6 +86,12 @@ final class LocalPartitions {
     /// See `PartitionReconciler.resumeAdvanced`.
     func resumeAdvanced(_ cell: PartitionCell) { reconciler.resumeAdvanced(cell) }
 
+    /// Whether `refreshConfigs` has work.
+    var hasStaleConfigs: Bool { reconciler.firstStaleTopic != nil }
+
+    /// See `PartitionReconciler.refreshConfigs`.
+    func refreshConfigs() { reconciler.refreshConfigs() }
+
     // MARK: File operations
 
     /// Runs the queued log opens, creations and deletions: on the controller thread if there are

@@ -20,7 +20,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     public let moves: ReplicaMoves
     public let space: DiskSpace
     /// The most recently published partitions of this node, used for the directories' checkpoints.
-    private var topics: [KafkaUUID: TopicCells] = [:]
+    private var topics: ShardedDictionary<KafkaUUID, TopicCells> = [:]
     /// Whether all partitions found on disk at startup have been opened. No checkpoint is written
     /// before that, because it would lose the entries of the others.
     private var isComplete = false
@@ -105,7 +105,9 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     func partitionsAreOpen() { lock.locked { isComplete = true } }
 
     /// Sets the partitions that later checkpoints cover.
-    func publish(_ topics: [KafkaUUID: TopicCells]) { lock.locked { self.topics = topics } }
+    func publish(_ topics: ShardedDictionary<KafkaUUID, TopicCells>) {
+        lock.locked { self.topics = topics }
+    }
 
     /// Frees file descriptors by closing the files of all partitions that no other thread is using.
     ///

@@ -19,6 +19,13 @@ final class PartitionReconciler {
     private let updates: ControllerUpdates
     private let directoryReports: DirectoryReports
     private let tieredTopics: TieredTopics
+    /// The topics from this name on may still have the defaults of earlier broker configs.
+    private(set) var firstStaleTopic: String?
+    /// Whether the broker configs have changed again since the earlier topics were refreshed.
+    private var needsAnotherPass = false
+
+    /// The maximum number of topics to which one step applies changed broker configs.
+    static let maxRefreshedTopics = 500
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, logs: LocalLogs,
@@ -112,14 +119,34 @@ final class PartitionReconciler {
     }
 
     private func applyConfig(_ resource: ConfigResource) {
-        if resource.type == .topic, logs.table.idsByName[resource.name] != nil {
-            context.wake(logs.table.setConfig(logs.config(of: resource.name), of: resource.name))
+        if resource.type == .topic {
+            applyConfig(ofTopic: resource.name)
         } else if context.appliesToThisBroker(resource) {
-            for name in logs.table.idsByName.keys.sorted() {
-                context.wake(logs.table.setConfig(logs.config(of: name), of: name))
-            }
+            // A pass in progress continues, or frequent changes would starve the last topics.
+            needsAnotherPass = firstStaleTopic != nil
+            firstStaleTopic = firstStaleTopic ?? ""
+            refreshConfigs()
             applyNodeConfigs()
         }
+    }
+
+    private func applyConfig(ofTopic name: String) {
+        guard logs.table.idsByName[UTF8Key(name)] != nil else { return }
+        context.wake(logs.table.setConfig(logs.config(of: name), of: name))
+    }
+
+    /// Applies changed broker configs to the logs of the next `maxRefreshedTopics` topics.
+    func refreshConfigs() {
+        guard let first = firstStaleTopic else { return }
+        var names = Array(
+            metadata.image.topics.names(from: first).prefix(Self.maxRefreshedTopics + 1))
+        if names.count > Self.maxRefreshedTopics {
+            firstStaleTopic = names.removeLast()
+        } else {
+            firstStaleTopic = exchange(&needsAnotherPass, with: false) ? "" : nil
+        }
+        for name in names { applyConfig(ofTopic: name) }
+        logs.invalidateConfigs()
     }
 
     private func applyNodeConfigs() {

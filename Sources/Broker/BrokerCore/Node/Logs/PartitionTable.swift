@@ -12,8 +12,8 @@ import TieredStorage
 ///
 /// Used only on the controller thread; event loops see it through the view.
 final class PartitionTable {
-    private(set) var topics: [KafkaUUID: TopicCells] = [:]
-    private(set) var idsByName: UTF8Dictionary<KafkaUUID> = [:]
+    private(set) var topics: ShardedDictionary<KafkaUUID, TopicCells> = [:]
+    private(set) var idsByName: ShardedDictionary<UTF8Key, KafkaUUID> = [:]
     /// The partitions that this node follows.
     private(set) var fetchers: FetcherPlans
     let quotas: ReplicationQuotas
@@ -45,8 +45,8 @@ final class PartitionTable {
 
     /// All local replicas, ordered by topic and partition.
     var cells: [PartitionCell] {
-        idsByName.keys.sorted().flatMap { name in
-            idsByName[name].flatMap { topics[$0] }?.partitions.compactMap { $0 } ?? []
+        idsByName.sorted { $0.key < $1.key }.flatMap {
+            topics[$0.value]?.partitions.compactMap { $0 } ?? []
         }
     }
 
@@ -62,6 +62,7 @@ final class PartitionTable {
         let replica = PartitionReplica(
             log: opened.log, role: .offline(reason: "starting"),
             highWatermark: opened.highWatermark)
+        environment.items.countProducers(of: opened.log)
         replica.resumeMarker = opened.resumeMarker
         if opened.resumeMarker != nil, environment.stores.isEmpty {
             let reason = "its download is incomplete; set martlet.remote.storage and restart"
@@ -74,9 +75,12 @@ final class PartitionTable {
     }
 
     private func put(_ cell: PartitionCell, of topic: TopicImage, at partition: Int32) {
-        topics[topic.id, default: TopicCells(name: topic.name, id: topic.id, partitions: [])]
-            .set(cell, at: partition)
-        if idsByName[topic.name] != topic.id { idsByName[topic.name] = topic.id }
+        if topics[topic.id] == nil {
+            topics[topic.id] = TopicCells(name: topic.name, id: topic.id, partitions: [])
+        }
+        topics[topic.id]?.set(cell, at: partition)
+        let name = UTF8Key(topic.name)
+        if idsByName[name] != topic.id { idsByName[name] = topic.id }
     }
 
     /// Assigns a replica its role from the image. Returns the requests to wake.
@@ -111,7 +115,7 @@ final class PartitionTable {
     /// Applies changed configuration to a topic's logs. Returns the followers' fetches to wake,
     /// because turning tiering off raises the log start offset.
     func setConfig(_ config: LogConfig, of topic: String) -> [WaitTicket] {
-        guard let cells = idsByName[topic].flatMap({ topics[$0] }) else { return [] }
+        guard let cells = idsByName[UTF8Key(topic)].flatMap({ topics[$0] }) else { return [] }
         var wakes: [WaitTicket] = []
         for cell in cells.partitions.compactMap({ $0 }) {
             let replica = cell.enter()
@@ -127,7 +131,7 @@ final class PartitionTable {
     /// wake.
     func remove(_ topic: TopicImage) -> (cells: [PartitionCell], wakes: [WaitTicket]) {
         guard let known = topics.removeValue(forKey: topic.id) else { return ([], []) }
-        if idsByName[topic.name] == topic.id { idsByName[topic.name] = nil }
+        if idsByName[UTF8Key(topic.name)] == topic.id { idsByName[UTF8Key(topic.name)] = nil }
         tieringMetrics?.remove(topic: topic.name)
         let cells = known.partitions.compactMap { $0 }
         return (cells, cells.flatMap(retire))
@@ -143,7 +147,7 @@ final class PartitionTable {
         }
         if topics[id]?.partitions.isEmpty == true {
             topics[id] = nil
-            let name = cell.topicPartition.topic
+            let name = UTF8Key(cell.topicPartition.topic)
             if idsByName[name] == id { idsByName[name] = nil }
         }
         return retire(cell)

@@ -50,9 +50,7 @@ public struct NodeMaintenance: Sendable {
     /// Expires idle producers (`producer.id.expiration.check.interval.ms`).
     public func expireProducers(now: ClockReading) {
         let time = view.expiryClock?.time(now, affectsPeers: false) ?? now.wallMs
-        for cell in view.allCells {
-            cell.locked { if $0.currentEpoch != nil { $0.log.expireProducers(now: time) } }
-        }
+        for cell in view.allCells { cell.expireProducers(now: time) }
     }
 
     /// Updates which directories are full, and applies retention to those. It is due within a
@@ -131,6 +129,7 @@ public struct NodeMaintenance: Sendable {
             // A damaged segment expires with the next one, which may be unverified.
             try outcome.verify(awaitedChecks(), of: cell)
         }
+        cell.expireProducers(now: now)
         let reasons = try expire(cell, now, &outcome)
         if !reasons.isEmpty { outcome.wakes += try cell.storeStart(view.settings.durability) }
         let replica = cell.enter()
@@ -152,7 +151,6 @@ public struct NodeMaintenance: Sendable {
         defer { cell.leave() }
         outcome.wakes += view.damage?.check(replica) ?? []
         guard replica.currentEpoch != nil else { return [] }
-        replica.log.expireProducers(now: now)
         let start = replica.log.logStartOffset
         let (end, hold) = limits(of: cell, replica)
         let reasons = try replica.log.expire(now: now, upTo: end, hold: hold)

@@ -103,8 +103,8 @@ final class CommittedMetadata {
         observer(run.delta, before)
     }
 
-    /// Builds the image's index of replicas, which only an active controller needs.
-    func indexReplicas() { controller.image.indexReplicas() }
+    /// Builds the image's indexes that only an active controller needs.
+    func indexForDecisions() { controller.indexForDecisions() }
 
     // MARK: This node
 

@@ -21,9 +21,9 @@ final class MetadataSnapshots {
     private(set) var isWriting = false
     /// Whether the snapshot that is being written replaces damaged files.
     private var isRepairing = false
-    /// A snapshot of up to this many partitions is written synchronously (30 ms). A larger one is
+    /// A snapshot of up to this many entries is written synchronously (15 ms). A larger one is
     /// written on an I/O thread, because elections and heartbeats cannot wait for seconds.
-    var maxInlinePartitions = 10_000
+    var maxInlineEntries = 2000
 
     init(_ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica) {
         self.context = context
@@ -70,7 +70,7 @@ final class MetadataSnapshots {
     private func write(_ draft: SnapshotDraft) {
         isWriting = true
         let work = DiskJob.Work.snapshot(draft, metadata.image)
-        if metadata.image.topics.partitionCount > maxInlinePartitions {
+        if metadata.image.entryCount > maxInlineEntries {
             context.runInBackground(work)
         } else if case .snapshot(let written, let error) = context.runNow(work) {
             finished(written, error)

@@ -6,6 +6,7 @@ import KafkaCoordinators
 import KafkaSecurity
 import KafkaWire
 import MetadataQuorum
+import PartitionCells
 import ShareLeaders
 import TieredStorage
 
@@ -46,7 +47,8 @@ final class ViewBuilder {
         let configs = metadata.controller.brokerConfigs
         let environment = context.environment
         shares = ShareRegistry(configs, makeLock: environment.makeLock)
-        clientQuotas = ClientQuotas(configs, makeLock: environment.makeLock)
+        clientQuotas = ClientQuotas(
+            configs, items: environment.items, makeLock: environment.makeLock)
         scrub = ScrubProgress(context.options, environment)
         expiryClock = ExpiryClock(environment, now: context.clock())
     }
@@ -123,7 +125,8 @@ final class ViewBuilder {
             tieringMetrics: table.tieringMetrics,
             history: history, topicChanges: coordinators.topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
-            coordination: settings.coordination, links: links, linkBoard: linkBoard)
+            coordination: settings.coordination, links: links, linkBoard: linkBoard,
+            items: environment.items)
     }
 
     private var otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] {
@@ -154,6 +157,7 @@ final class ViewBuilder {
     private func makeSettings(_ brokerEpoch: Int64) -> BrokerSettings {
         let configs = metadata.controller.brokerConfigs
         context.directories.space.configure(minFreeBytes: configs.number(.martletDiskMinFreeBytes))
+        context.environment.items.configure(configs)
         func number(_ key: ConfigKey<Int64>) -> Int32 { Int32(clamping: configs.number(key)) }
         var settings = BrokerSettings(
             nodeID: context.options.nodeID, clusterID: metadata.controller.settings.clusterID,
@@ -165,9 +169,7 @@ final class ViewBuilder {
             supportedFeatures: metadata.supportedFeatures.map {
                 .init(name: $0.name, minimum: $0.min, maximum: $0.max)
             })
-        settings.wantsClientMetrics = metadata.image.configs.resources.contains {
-            $0.type == .clientMetrics
-        }
+        settings.wantsClientMetrics = !metadata.image.configs.resources(of: .clientMetrics).isEmpty
         return settings
     }
 }

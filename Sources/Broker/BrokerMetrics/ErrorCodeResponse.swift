@@ -1,32 +1,18 @@
-import BrokerMetrics
-import KafkaProtocol
+package import KafkaProtocol
 
 /// A response whose errors count toward `ErrorsPerSec`.
-protocol ErrorCodeResponse {
+package protocol ErrorCodeResponse {
     /// The error codes of the response and of each of its topics, partitions or other items.
     var errorCodes: [Int16] { get }
 }
 
 /// A response that has only a top-level error code.
-protocol SingleErrorResponse: ErrorCodeResponse {
+package protocol SingleErrorResponse: ErrorCodeResponse {
     var errorCode: Int16 { get }
 }
 
 extension SingleErrorResponse {
-    var errorCodes: [Int16] { errorCode == 0 ? [] : [errorCode] }
-}
-
-extension BrokerLoop {
-    /// Counts a response's errors. Produce and Fetch, which are performance-critical, count their
-    /// own.
-    func countError(in message: some KafkaMessage, to context: RequestContext) {
-        guard context.apiKey != .produce, context.apiKey != .fetch,
-            let response = message as? any ErrorCodeResponse
-        else { return }
-        for code in response.errorCodes where code != 0 {
-            meter.failed(context.times.kind, error: code)
-        }
-    }
+    package var errorCodes: [Int16] { errorCode == 0 ? [] : [errorCode] }
 }
 
 extension AddOffsetsToTxnResponse: SingleErrorResponse {}

@@ -3,7 +3,7 @@ import KafkaWire
 
 /// A client's remaining quota for creating and deleting partitions (`controller_mutation_rate`,
 /// KIP-599), during one request.
-final class ClientMutationQuota: MutationQuota, @unchecked Sendable {
+package final class ClientMutationQuota: MutationQuota, @unchecked Sendable {
     // Sendable: `hasRejected` is accessed only on the controller thread, which decides the request.
     private let limit: ClientLimit
     private let isStrict: Bool
@@ -12,13 +12,13 @@ final class ClientMutationQuota: MutationQuota, @unchecked Sendable {
 
     /// - Parameter isStrict: whether mutations over the quota are rejected. Clients of earlier API
     ///   versions are only throttled.
-    init(limit: ClientLimit, isStrict: Bool, now: ClockReading) {
+    package init(limit: ClientLimit, isStrict: Bool, now: ClockReading) {
         self.limit = limit
         self.isStrict = isStrict
         self.now = now
     }
 
-    func take(_ partitions: Int) -> Bool {
+    package func take(_ partitions: Int) -> Bool {
         guard !isStrict || !limit.bucket.isExceeded(rate: limit.rate, now: now) else {
             hasRejected = true
             return false
@@ -28,7 +28,7 @@ final class ClientMutationQuota: MutationQuota, @unchecked Sendable {
     }
 
     /// As in Kafka, a strict request is throttled only if one of its mutations was rejected.
-    var pauseMs: Int32 {
+    package var pauseMs: Int32 {
         guard hasRejected || !isStrict,
             let pauseMs = limit.bucket.pauseMs(rate: limit.rate, now: now)
         else { return 0 }
