@@ -9,7 +9,7 @@ package enum BulkLimits {
     /// that results in more than 10,000 metadata records.
     package static let partitions = 5_000
     /// The number of topics in one request that describes or alters configs.
-    package static let topics = 1_000
+    package static let topics = Admin.maxBatchItems
 }
 
 extension Admin {

@@ -63,10 +63,10 @@ package struct HangingSearch {
     private func confirmed(
         _ candidates: [HangingTransaction], _ cluster: AdminSession
     ) throws -> [HangingTransaction] {
-        let producers = Set(candidates.map(\.producer.producerID)).sorted()
+        let producers = Set(candidates.map(\.producer.producerID))
         let listings = try Failure.reporting(
             "Failed to list transactions for \(producers.count) producers"
-        ) { try cluster.call { try await $0.listTransactions(producers: producers) } }
+        ) { try cluster.call { try await $0.listTransactions(producers: producers.sorted()) } }
         let ids = listings.filter { producers.contains($0.producerID) }
         var awaited: [ProducerID: Set<TopicPartition>] = [:]
         let names = ids.map(\.transactionalID)

@@ -121,8 +121,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     // MARK: On the event loop
 
-    /// Passes connection events to the state machine. Advancing it visits every node and pending
-    /// call, so a client with many connections advances once for all events of an iteration.
+    /// Passes connection events to the state machine. Advancing it visits every node, so a client
+    /// with many connections advances once for all events of an iteration.
     private func deliver(_ events: [ConnectionEvent]) {
         guard channels.count + connecting.count > 32 else { return pump(events) }
         if queuedEvents.isEmpty { eventLoop.execute { self.pump() } }

@@ -156,5 +156,7 @@ final class ConsumerRunner: Sendable {
         waiters.endDepartureWaits()
         progress.hold(nil, serial: 0)
         setHandler(nil)
+        // As with the handler, the predicate is released outside the lock.
+        _ = loop.enterUntimed { core in (core.takePattern(), false) }
     }
 }

@@ -109,7 +109,8 @@ final class ConsumerWaiters: Sendable {
     /// Sets the timer for poll timeouts. When it fires, it ends the reading task's wait if that has
     /// expired, or is set again for the wait's later deadline.
     private func set(_ alarm: ClientInstant, _ loop: ClientLoop<ConsumerCore>) {
-        loop.at(alarm) { [weak loop] in
+        loop.at(alarm) { [weak self, weak loop] in
+            guard let self else { return }
             var late: CheckedContinuation<Bool, Never>?
             var next: ClientInstant?
             self.state.withLock { state in

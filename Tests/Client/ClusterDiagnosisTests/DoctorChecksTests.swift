@@ -238,7 +238,7 @@ import Testing
     static let plants =
         replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
         + TierChecksTests.plants + GaugeChecksTests.plants + LinkChecksTests.plants
-        + TableChecksTests.plants + ConnectChecksTests.plants
+        + TableChecksTests.plants + ConnectChecksTests.plants + CapacityChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

@@ -32,7 +32,7 @@ import ToolTestSupport
         let report = DoctorReport(snapshot)
         #expect(report.findings.map(\.check) == Array(repeating: "broker-away", count: 100))
         #expect(report.text.split(separator: "\n").count < 30)
-        #expect(report.text.contains("cleaner of 895 more: use --json to list all\n"))
+        #expect(report.text.contains(" of 895 more: use --json to list all\n"))
         #expect(report.json["notChecked"]?.array?.count == 900)
     }
 

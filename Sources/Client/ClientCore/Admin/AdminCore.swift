@@ -97,7 +97,8 @@ public struct AdminCore: ClientMachine {
         case coordinator(UInt64)
     }
 
-    /// A call in progress.
+    /// A call in progress. It has a timer for its deadline. Unless a request is in flight for it,
+    /// it also has either a timer for its backoff or an entry in the queue of its `route`.
     struct Pending {
         let target: AdminTarget
         let key: APIKey
@@ -111,20 +112,33 @@ public struct AdminCore: ClientMachine {
         /// started.
         let securityFailures: Int
         let failedConnections: Int
+        /// The version of the cached metadata when the call started. The call fails if its target
+        /// broker is missing from a later one.
+        let metadataVersion: Int
         var coordinator: CoordinatorLookup?
-        var notBefore: ClientInstant?
         var failures = 0
         var isInFlight = false
         var lastError: ClientError?
-        /// The version of the cached metadata in which the target broker was first missing. The
-        /// call fails if the broker is still missing after a refresh.
-        var missedIn: Int?
+
+        /// The connection that the call needs next; `nil` while a request is in flight for it.
+        var route: CallSchedule.Route? {
+            guard !isInFlight, coordinator?.isFinding != true else { return nil }
+            return switch target {
+            case .any: .any
+            case .controller: .controller
+            case .broker(let id): .broker(id)
+            case .group, .transaction: coordinator?.broker.map { .coordinator($0) } ?? .lookup
+            }
+        }
     }
 
     public let settings: AdminSettings
     var network: Network<Tag>
     /// The calls in progress, by waiter id.
     private var pending: [UInt64: Pending] = [:]
+    private var schedule = CallSchedule()
+    /// How often `advance` has examined a call, which measures its work.
+    private(set) var visits = 0
     private var outputs: [Output] = []
     private var isClosed = false
     public private(set) var nextWake: ClientInstant?
@@ -169,6 +183,7 @@ public struct AdminCore: ClientMachine {
             case .transaction(let id): CoordinatorLookup(id, .transaction)
             case .any, .controller, .broker: nil
             }
+        let deadline = now + settings.apiTimeout + wait
         pending[waiter] = Pending(
             target: target, key: R.apiKey, versions: versions,
             send: { network, node, version, tag, now in
@@ -182,8 +197,11 @@ public struct AdminCore: ClientMachine {
                         version: completion.version, broker: completion.node.broker,
                         frame: try completion.result.get()))
             },
-            deadline: now + settings.apiTimeout + wait, securityFailures: network.securityFailures,
-            failedConnections: network.failedConnections, coordinator: coordinator)
+            deadline: deadline, securityFailures: network.securityFailures,
+            failedConnections: network.failedConnections,
+            metadataVersion: network.metadata.version, coordinator: coordinator)
+        schedule.wake(waiter, at: deadline)
+        enqueue(waiter)
     }
 
     public mutating func advance(now: ClientInstant) {
@@ -191,18 +209,40 @@ public struct AdminCore: ClientMachine {
         repeat {
             network.advance(now: now)
             for completion in network.takeCompletions() { take(completion, now) }
-            for id in pending.keys.sorted() { advance(id, now) }
+            while let id = schedule.takeDue(now) { wake(id, now) }
+            for route in schedule.routes { sendCalls(on: route, now) }
         } while !network.completions.isEmpty
-        scheduleWake(now)
+        let timer = schedule.nextTime { [pending] in pending[$0] != nil }
+        nextWake = earlier(network.nextWake(now: now), timer)
     }
 
-    private mutating func advance(_ id: UInt64, _ now: ClientInstant) {
+    private mutating func enqueue(_ id: UInt64) {
+        if let route = pending[id]?.route { schedule.add(id, to: route) }
+    }
+
+    /// Fails a call at its deadline, or ends its backoff.
+    private mutating func wake(_ id: UInt64, _ now: ClientInstant) {
+        visits += 1
         guard let call = pending[id] else { return }
-        guard call.deadline > now else {
-            let late = network.timedOut("\(call.key.name) request to \(call.target.name)")
-            return end(id, .failure(call.lastError ?? late))
+        guard call.deadline <= now else { return enqueue(id) }
+        let late = network.timedOut("\(call.key.name) request to \(call.target.name)")
+        end(id, .failure(call.lastError ?? late))
+    }
+
+    /// Sends the calls that wait for a route, oldest first, until one has to keep waiting.
+    private mutating func sendCalls(on route: CallSchedule.Route, _ now: ClientInstant) {
+        while let id = schedule.first(of: route) {
+            send(id, now)
+            guard pending[id]?.route != route else { return }
+            schedule.removeFirst(of: route)
+            enqueue(id)
         }
-        guard !call.isInFlight, call.notBefore.map({ $0 <= now }) ?? true else { return }
+    }
+
+    /// Sends a call's next request if a connection is ready, or fails the call if none will be.
+    private mutating func send(_ id: UInt64, _ now: ClientInstant) {
+        visits += 1
+        guard let call = pending[id] else { return }
         guard let node = node(id, now) else {
             if let rejection = rejection(of: call) {
                 end(id, .failure(rejection))
@@ -271,15 +311,14 @@ public struct AdminCore: ClientMachine {
         if network.metadata.brokers[broker] != nil {
             return network.isReady(.broker(broker), now: now) ? .broker(broker) : nil
         }
-        if version > 0, let missed = pending[id]?.missedIn, missed < version {
+        if let started = pending[id]?.metadataVersion, started < version {
             let known = network.metadata.brokers.keys.sorted().map(\.description)
             let kind = settings.network.asksControllers ? "controller" : "broker"
             let message =
                 "\(kind) \(broker) is not in the cluster's metadata; the known \(kind)s are "
                 + known.joined(separator: ",")
             end(id, .failure(.broker(.brokerNotAvailable, message: message)))
-        } else if pending[id]?.missedIn == nil {
-            pending[id]?.missedIn = version
+        } else {
             network.refresh.request()
         }
         // Start connecting to any broker, because refreshing the metadata needs a connection.
@@ -294,6 +333,7 @@ public struct AdminCore: ClientMachine {
             do throws(ClientError) {
                 try lookup.take(completion, &network, now: now)
                 pending[id]?.coordinator = lookup
+                if let time = lookup.notBefore { schedule.wake(id, at: time) } else { enqueue(id) }
             } catch { end(id, .failure(error)) }
         case .call(let id):
             guard let call = pending[id] else { return }
@@ -322,7 +362,7 @@ public struct AdminCore: ClientMachine {
         }
         call.failures += 1
         call.lastError = error
-        call.notBefore = now + network.retryPause(call.failures)
+        schedule.wake(id, at: now + network.retryPause(call.failures))
         pending[id] = call
     }
 
@@ -331,20 +371,10 @@ public struct AdminCore: ClientMachine {
         outputs.append(.ended(id, result))
     }
 
-    private mutating func scheduleWake(_ now: ClientInstant) {
-        var wake = network.nextWake(now: now)
-        for call in pending.values {
-            wake = earlier(wake, call.deadline)
-            for moment in [call.notBefore, call.coordinator?.notBefore] {
-                if let moment, moment > now { wake = earlier(wake, moment) }
-            }
-        }
-        nextWake = wake
-    }
-
     /// Fails all calls with `closed` and closes the connections.
     public mutating func shutDown(now: ClientInstant) {
         for id in pending.keys.sorted() { end(id, .failure(.closed)) }
+        schedule = CallSchedule()
         isClosed = true
         network.close(now: now)
         _ = network.takeCompletions()

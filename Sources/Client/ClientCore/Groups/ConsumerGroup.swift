@@ -135,6 +135,12 @@ extension ConsumerCore {
         group?.departure == .unsubscribing ? nil : group?.subscription
     }
 
+    /// Removes and returns a closed consumer's pattern subscription, whose predicate may retain the
+    /// consumer.
+    package mutating func takePattern() -> Subscription? {
+        group?.subscription?.isPattern == true ? group?.subscription.take() : nil
+    }
+
     /// Completes the event with this ticket number, after the application has handled it. New
     /// partitions are then fetched. Revoked ones are committed if auto-commit is enabled, and
     /// removed from the assignment.

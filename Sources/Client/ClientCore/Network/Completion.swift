@@ -18,6 +18,7 @@ package struct Completion<Tag> {
         do throws(WireError) {
             // Safe because `UInt8` has no padding.
             var reader = unsafe WireReader(frame.span.bytes)
+            reader.maxArrayElements = WireLimits.responseArrayElements
             _ = try ResponseHeader(
                 from: &reader, version: R.apiKey.responseHeaderVersion(for: version))
             return try R.Response(from: &reader, version: version)

@@ -12,7 +12,8 @@ struct CoordinatorLookup: Sendable {
     let key: String
     let kind: CoordinatorKind
     private(set) var broker: BrokerID?
-    private var isFinding = false
+    /// Whether a FindCoordinator request is in flight.
+    private(set) var isFinding = false
     private var failures = 0
     /// The end of the backoff before the next FindCoordinator request.
     private(set) var notBefore: ClientInstant?

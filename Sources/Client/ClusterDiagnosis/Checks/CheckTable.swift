@@ -59,6 +59,8 @@ extension Check {
         Check("certificate", needs: .certificates) {
             $0.expiringCertificates() + $0.rejectedCertificates()
         },
+        Check("thread-stalled", needs: .metrics) { $0.stalledThreads() },
+        Check("many-items", needs: .metrics) { $0.manyItems() },
         Check("leader-skew") { $0.leaderSkew() },
         Check("byte-skew", needs: .directories) { $0.byteSkew() },
         Check("hot-partition", needs: .offsets) { $0.hotPartitions() },

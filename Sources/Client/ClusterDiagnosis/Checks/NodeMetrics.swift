@@ -23,7 +23,7 @@ struct NodeMetrics: Equatable {
     var certificates: [StoredCertificate] = []
     /// The failed reads from the remote store since the start, for the topics that have any.
     var remoteReadErrors: [String: Int64] = [:]
-    /// The series of `GaugeCheck.metrics` that are above zero.
+    /// The series of `GaugeCheck.metrics` and `capacityMetrics` that are above zero.
     var conditions: [MetricSample] = []
 
     /// A certificate in one of a listener's stores.
@@ -42,7 +42,8 @@ extension NodeMetrics {
     ///
     /// - Parameter queried: the times of the request and the response, in ms since 1970.
     init(_ text: String, queried: ClosedRange<Int64>) {
-        for sample in MetricSample.all(in: text, named: Self.names.union(GaugeCheck.metrics)) {
+        let names = Self.names.union(GaugeCheck.metrics).union(ClusterSnapshot.capacityMetrics)
+        for sample in MetricSample.all(in: text, named: names) {
             let whole = Int64(exactly: sample.value.rounded())
             switch sample.name {
             case "kafka_broker_info":

@@ -118,7 +118,7 @@ extension NodeMetrics {
     ) async throws(QueryError) -> NodeMetrics {
         let address = if let address { address } else { try listener(of: broker) }
         let begin = Clocks.wall
-        let text = try await MetricsQuery.text(address)
+        let text = try await MetricsQuery.text(address, "/metrics?detail=summary")
         let metrics = NodeMetrics(text, queried: begin...max(begin, Clocks.wall))
         guard metrics.isOf(broker) else {
             let who = metrics.brokerID.map { "broker \($0) at \(metrics.address ?? "?")" }

@@ -8,7 +8,7 @@ enum MetricsQuery {
 
     /// Returns the response body of `http://host:port/path`.
     static func text(
-        _ address: BrokerAddress, _ path: String = "/metrics"
+        _ address: BrokerAddress, _ path: String
     ) async throws(QueryError) -> String {
         do throws(HTTPFailure) {
             var call = try HTTPCall("GET", url: "http://\(address)\(path)")

@@ -83,12 +83,21 @@ struct SampleQueries {
 
     private func groups(_ listings: [GroupListing]) -> [ClusterSnapshot.Group] {
         let ids = listings.filter(\.isConsumerGroup).map(\.id)
-        return session.eachGroup(ids, kind: "group") { id, admin -> ClusterSnapshot.Group in
-            let members = try await admin.describeGroups(exactIDs: [id])[id]?.get().members ?? []
-            let committed = try await admin.listGroupOffsets(id)
-            return .init(
-                id: id, assigned: members.flatMap(\.assignment), hasMembers: !members.isEmpty,
-                committed: committed.mapValues(\.offset.rawValue))
+        let found = session.call(.groups) { admin in
+            (await admin.describeGroups(exactIDs: ids), await admin.listGroupOffsets(exactIDs: ids))
+        }
+        guard let (descriptions, offsets) = found else { return [] }
+        return ids.compactMap { id in
+            do {
+                let members = try descriptions[id]?.get().members ?? []
+                let committed = try offsets[id]?.get() ?? [:]
+                return .init(
+                    id: id, assigned: members.flatMap(\.assignment), hasMembers: !members.isEmpty,
+                    committed: committed.mapValues(\.offset.rawValue))
+            } catch {
+                session.recordGap(.groups, "group \(id)", error)
+                return nil
+            }
         }
     }
 

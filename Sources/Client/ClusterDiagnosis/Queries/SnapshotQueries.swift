@@ -91,14 +91,12 @@ struct SnapshotQueries {
     private func topics(_ sample: ClusterSnapshot.Sample) -> [String: ClusterSnapshot.Topic] {
         let names = Set(sample.partitions.keys.map(\.topic)).sorted()
         var topics: [String: ClusterSnapshot.Topic] = [:]
-        for resources in names.map(ConfigResource.topic).batches(of: BulkLimits.topics) {
-            let results = session.call(.settings) {
-                try await $0.describeConfigs(resources, names: Self.topicKeys)
-            }
-            for (resource, entries) in session.found(.settings, results, { "topic \($0.name)" }) {
-                topics[resource.name] = Self.topic(
-                    entries, isInternal: sample.internalTopics.contains(resource.name))
-            }
+        let results = session.call(.settings) {
+            try await $0.describeConfigs(names.map(ConfigResource.topic), names: Self.topicKeys)
+        }
+        for (resource, entries) in session.found(.settings, results, { "topic \($0.name)" }) {
+            topics[resource.name] = Self.topic(
+                entries, isInternal: sample.internalTopics.contains(resource.name))
         }
         return topics
     }
@@ -220,10 +218,9 @@ struct SnapshotQueries {
         let limits = snapshot.reachableBrokers.compactMap {
             $0.settings["transaction.max.timeout.ms"].flatMap { Int64($0) }
         }
-        let partitions = snapshot.now.partitions.filter { $0.value.end != nil }.keys.sorted()
         do {
             return try HangingSearch(age: limits.max() ?? 900_000)
-                .run(in: partitions, session.cluster).map {
+                .run(in: try partitionsToSearch(snapshot), session.cluster).map {
                     .init(
                         partition: $0.partition, producerID: $0.producer.producerID.rawValue,
                         start: $0.producer.transactionStart?.rawValue ?? 0,
@@ -233,6 +230,26 @@ struct SnapshotQueries {
             session.recordGap(.transactions, "", error)
             return []
         }
+    }
+
+    /// Returns the partitions in which a transaction may have been open since the sample. Only
+    /// their producers are requested, because a partition can have a million.
+    func partitionsToSearch(_ snapshot: ClusterSnapshot) throws -> [TopicPartition] {
+        let partitions = snapshot.now.partitions.filter { $0.value.end != nil }
+        let specs = partitions.mapValues { _ in OffsetSpec.latest }
+        let stable = try session.cluster.call {
+            try await $0.listOffsets(specs, isolation: .readCommitted)
+        }
+        return partitions.filter { id, partition in
+            guard let end = partition.end, case .success(let found)? = stable[id],
+                let offset = found.offset?.rawValue
+            else { return true }
+            // The last stable offset is between the log start offset and the high watermark. So it
+            // conceals a transaction once all records are deleted, or if none are being committed.
+            let minInSync = snapshot.topics[id.topic]?.minInSyncReplicas ?? .max
+            return offset < end || end > 0 && partition.start ?? end >= end
+                || partition.inSync.count < min(minInSync, Int64(partition.replicas.count))
+        }.keys.sorted()
     }
 
     /// Scrapes the brokers again if any has failed to read remote records since it started, to find

@@ -20,7 +20,7 @@ import NIOPosix
 public final class Admin: Sendable {
     let settings: AdminSettings
     let log: Logger
-    private let loop: ClientLoop<AdminCore>
+    let loop: ClientLoop<AdminCore>
     private let calls: PendingCalls<any Sendable>
 
     /// Creates an admin client with Kafka's default settings, as modified by `configure`.

@@ -211,18 +211,13 @@ extension Admin {
             [ConfigResource: Result<Value, ClientError>]
     ) async throws(ClientError) -> [ConfigResource: Result<Value, ClientError>] {
         let targets = Dictionary(grouping: resources, by: target)
-        let found = await each(Array(targets.keys)) { target throws(ClientError) in
-            try await ask(target, (targets[target] ?? []).sorted())
-        }
-        var results: [ConfigResource: Result<Value, ClientError>] = [:]
-        for (target, result) in found {
-            for resource in targets[target] ?? [] {
-                switch result {
-                case .success(let answers): results[resource] = answers[resource]
-                case .failure(let error): results[resource] = .failure(error)
-                }
+        let found = await Array(targets).concurrentMap(limit: .max) { target, resources in
+            await self.inBatches(resources.sorted()) { batch throws(ClientError) in
+                try await ask(target, batch)
             }
         }
+        var results: [ConfigResource: Result<Value, ClientError>] = [:]
+        for answers in found { results.merge(answers) { $1 } }
         return results
     }
 }

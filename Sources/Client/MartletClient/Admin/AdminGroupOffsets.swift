@@ -1,5 +1,6 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 extension Admin {
@@ -28,28 +29,50 @@ extension Admin {
         return try await call(.group(group), atMost: 9, build) {
             response, version throws(ClientError) in
             try ClientError.check(code: response.errorCode)
-            var found: [TopicPartition: CommittedOffset?] = [:]
             if version >= 8 {
                 guard let one = response.groups.first else {
                     throw .malformedResponse("the OffsetFetch response contains no group")
                 }
-                try ClientError.check(code: one.errorCode)
-                for topic in one.topics {
-                    for part in topic.partitions { try ClientError.check(code: part.errorCode) }
-                }
-                found = byPartition(one.topics, \.name, \.partitions, \.partitionIndex) {
-                    Self.offset($0.committedOffset, $0.committedLeaderEpoch, $0.metadata)
-                }
-            } else {
-                for topic in response.topics {
-                    for part in topic.partitions { try ClientError.check(code: part.errorCode) }
-                }
-                found = byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
-                    Self.offset($0.committedOffset, $0.committedLeaderEpoch, $0.metadata)
-                }
+                return try Self.offsets(of: one)
             }
-            return found.compactMapValues { $0 }
+            for topic in response.topics {
+                for part in topic.partitions { try ClientError.check(code: part.errorCode) }
+            }
+            return byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
+                Self.offset($0.committedOffset, $0.committedLeaderEpoch, $0.metadata)
+            }.compactMapValues { $0 }
         }
+    }
+
+    /// Returns all committed offsets of many groups (KIP-709), with one result for each id whose
+    /// UTF-8 bytes differ.
+    package func listGroupOffsets(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<[TopicPartition: CommittedOffset], ClientError>> {
+        await eachGroup(ids) { batch, target throws(ClientError) in
+            var request = OffsetFetchRequest()
+            request.groups = batch.map { .init(groupID: $0, topics: nil) }
+            let groups = try await self.send(request, to: target, versions: 8...9).response.groups
+            // The error of an omitted group is reported by its own request.
+            return UTF8Dictionary(
+                groups.compactMap { group in
+                    (try? Self.offsets(of: group)).map { (group.groupID, $0) }
+                })
+        } alone: { id throws(ClientError) in
+            try await self.listGroupOffsets(id)
+        }
+    }
+
+    private static func offsets(
+        of group: OffsetFetchResponse.OffsetFetchResponseGroup
+    ) throws(ClientError) -> [TopicPartition: CommittedOffset] {
+        try ClientError.check(code: group.errorCode)
+        for topic in group.topics {
+            for part in topic.partitions { try ClientError.check(code: part.errorCode) }
+        }
+        return byPartition(group.topics, \.name, \.partitions, \.partitionIndex) {
+            offset($0.committedOffset, $0.committedLeaderEpoch, $0.metadata)
+        }.compactMapValues { $0 }
     }
 
     private static func offset(

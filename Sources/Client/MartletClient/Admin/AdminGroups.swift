@@ -14,6 +14,13 @@ public struct GroupListing: Sendable, Hashable {
     public var type: String
 }
 
+extension GroupListing {
+    /// Creates the listing of a group whose protocol type is not known.
+    package init(id: String, type: String, state: String) {
+        self.init(id: id, protocolType: "", state: state, type: type)
+    }
+}
+
 /// A group and its members.
 public struct GroupDescription: Sendable, Hashable {
     public struct Member: Sendable, Hashable {
@@ -108,26 +115,52 @@ extension Admin {
     public func describeGroups(
         exactIDs ids: [String]
     ) async -> UTF8Dictionary<Result<GroupDescription, ClientError>> {
-        await each(id: ids) { id throws(ClientError) in
-            var reason: ClientError
-            do throws(ClientError) { return try await self.describeConsumerGroup(id) } catch {
-                // Fall back to DescribeGroups if the group is classic or the broker supports only
-                // classic groups.
-                switch error {
-                case .broker(.groupIDNotFound, _), .broker(.unsupportedVersion, _),
-                    .unsupportedRequest:
-                    reason = error
-                default: throw error
+        await eachGroup(ids) { batch, target throws(ClientError) in
+            try await self.describeGroups(batch, at: target)
+        } alone: { id throws(ClientError) in
+            try await self.describeGroup(id)
+        }
+    }
+
+    /// Describes groups of one coordinator, and omits those that have an error.
+    private func describeGroups(
+        _ ids: [String], at target: AdminTarget
+    ) async throws(ClientError) -> UTF8Dictionary<GroupDescription> {
+        var found = UTF8Dictionary<GroupDescription>()
+        var classic = ids
+        do throws(ClientError) {
+            let reply = try await send(ConsumerGroupDescribeRequest(groupIDs: ids), to: target)
+            classic = []
+            for group in reply.response.groups {
+                let error = ClientError.broker(KafkaError(code: group.errorCode), message: nil)
+                if group.errorCode == 0 {
+                    found[group.groupID] = Self.description(group.groupID, group, reply.broker)
+                } else if error.suggestsClassicGroup {
+                    classic.append(group.groupID)
                 }
             }
-            do throws(ClientError) { return try await self.describeClassicGroup(id) } catch {
-                // If neither ConsumerGroupDescribe nor DescribeGroups finds the group, throw the
-                // first request's error, which is more informative.
-                if reason.kafkaError == nil || error.kafkaError != .groupIDNotFound {
-                    reason = error
-                }
-                throw reason
-            }
+        } catch {
+            guard error.suggestsClassicGroup else { throw error }
+        }
+        guard !classic.isEmpty else { return found }
+        let reply = try await send(DescribeGroupsRequest(groups: classic), to: target)
+        for group in reply.response.groups where group.errorCode == 0 {
+            found[group.groupID] = Self.description(group.groupID, group, reply.broker)
+        }
+        return found
+    }
+
+    private func describeGroup(_ id: String) async throws(ClientError) -> GroupDescription {
+        var reason: ClientError
+        do throws(ClientError) { return try await describeConsumerGroup(id) } catch {
+            guard error.suggestsClassicGroup else { throw error }
+            reason = error
+        }
+        do throws(ClientError) { return try await describeClassicGroup(id) } catch {
+            // If neither ConsumerGroupDescribe nor DescribeGroups finds the group, throw the first
+            // request's error, which is more informative.
+            if reason.kafkaError == nil || error.kafkaError != .groupIDNotFound { reason = error }
+            throw reason
         }
     }
 
@@ -140,13 +173,18 @@ extension Admin {
                 throw .malformedResponse("the ConsumerGroupDescribe response contains no group")
             }
             try ClientError.check(code: group.errorCode, group.errorMessage)
-            return GroupDescription(
-                id: id, type: "Consumer", state: group.groupState,
-                coordinator: reply.broker ?? .none, epoch: group.groupEpoch,
-                targetEpoch: group.assignmentEpoch, assignor: group.assignorName,
-                protocolType: "consumer",
-                members: group.members.map(Self.member))
+            return Self.description(id, group, reply.broker)
         }
+    }
+
+    private static func description(
+        _ id: String, _ group: ConsumerGroupDescribeResponse.DescribedGroup, _ broker: BrokerID?
+    ) -> GroupDescription {
+        GroupDescription(
+            id: id, type: "Consumer", state: group.groupState, coordinator: broker ?? .none,
+            epoch: group.groupEpoch, targetEpoch: group.assignmentEpoch,
+            assignor: group.assignorName, protocolType: "consumer",
+            members: group.members.map(member))
     }
 
     private static func member(
@@ -177,23 +215,29 @@ extension Admin {
                 throw .malformedResponse("the DescribeGroups response contains no group")
             }
             try ClientError.check(code: group.errorCode, group.errorMessage)
-            return GroupDescription(
-                id: id, type: "Classic", state: group.groupState,
-                coordinator: reply.broker ?? .none, epoch: nil, targetEpoch: nil,
-                assignor: group.protocolData, protocolType: group.protocolType,
-                members: group.members.map { member in
-                    let isConsumer = group.protocolType == "consumer"
-                    return .init(
-                        id: member.memberID, instanceID: member.groupInstanceID,
-                        clientID: member.clientID, host: member.clientHost, epoch: nil,
-                        subscribedTopics: isConsumer
-                            ? ClassicMembers.topics(member.memberMetadata) : [],
-                        subscribedPattern: nil,
-                        assignment: isConsumer
-                            ? ClassicMembers.assignment(member.memberAssignment) : [],
-                        target: nil, isClassic: true)
-                })
+            return Self.description(id, group, reply.broker)
         }
+    }
+
+    private static func description(
+        _ id: String, _ group: DescribeGroupsResponse.DescribedGroup, _ broker: BrokerID?
+    ) -> GroupDescription {
+        let isConsumer = group.protocolType == "consumer"
+        return GroupDescription(
+            id: id, type: "Classic", state: group.groupState, coordinator: broker ?? .none,
+            epoch: nil, targetEpoch: nil, assignor: group.protocolData,
+            protocolType: group.protocolType,
+            members: group.members.map { member in
+                .init(
+                    id: member.memberID, instanceID: member.groupInstanceID,
+                    clientID: member.clientID, host: member.clientHost, epoch: nil,
+                    subscribedTopics: isConsumer
+                        ? ClassicMembers.topics(member.memberMetadata) : [],
+                    subscribedPattern: nil,
+                    assignment: isConsumer
+                        ? ClassicMembers.assignment(member.memberAssignment) : [],
+                    target: nil, isClassic: true)
+            })
     }
 
     /// Deletes groups without members.
@@ -254,6 +298,18 @@ extension Admin {
             try ClientError.check(code: reply.errorCode)
             return Dictionary(
                 results: reply.members.map { (name($0), outcome($0.errorCode, nil, ())) })
+        }
+    }
+}
+
+extension ClientError {
+    /// Whether ConsumerGroupDescribe may have failed because the group is classic, or because the
+    /// broker supports only classic groups.
+    fileprivate var suggestsClassicGroup: Bool {
+        switch self {
+        case .broker(.groupIDNotFound, _), .broker(.unsupportedVersion, _), .unsupportedRequest:
+            true
+        default: false
         }
     }
 }

@@ -184,8 +184,7 @@ extension Admin {
         try results.one(partition)
     }
 
-    /// Sends a request to the leader of each partition, and retries the partitions whose leader has
-    /// moved.
+    /// Sends the partitions to their leaders in batches, and retries those whose leader has moved.
     func atLeaders<Value: Sendable>(
         of partitions: [TopicPartition],
         _ ask:
@@ -198,18 +197,17 @@ extension Admin {
         while !open.isEmpty {
             let (leaders, failures) = try await leaders(of: open)
             for (id, error) in failures { results[id] = .failure(error) }
-            let found = await each(Array(leaders.keys)) { broker throws(ClientError) in
-                try await ask(broker, leaders[broker] ?? [])
+            let found = await Array(leaders).concurrentMap(limit: .max) { broker, led in
+                let response = await self.inBatches(led) { batch throws(ClientError) in
+                    try await ask(broker, batch)
+                }
+                return (led, response)
             }
-            for (broker, result) in found {
-                for id in leaders[broker] ?? [] {
-                    switch result {
-                    case .success(let response):
-                        let missing = ClientError.malformedResponse(
-                            "the response omits partition \(id)")
-                        results[id] = response[id] ?? .failure(missing)
-                    case .failure(let error): results[id] = .failure(error)
-                    }
+            for (led, response) in found {
+                for id in led {
+                    results[id] =
+                        response[id]
+                        ?? .failure(.malformedResponse("the response omits partition \(id)"))
                 }
             }
             open = open.filter { id in

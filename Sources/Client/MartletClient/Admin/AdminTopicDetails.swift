@@ -1,5 +1,6 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 extension Admin {
@@ -11,22 +12,34 @@ extension Admin {
         _ names: [String], partitionsPerAnswer limit: Int32 = 2000
     ) async throws(ClientError) -> [String: Result<TopicDescription, ClientError>] {
         var topics: [String: Result<TopicDescription, ClientError>] = [:]
+        // Each page's request repeats the remaining names, so they are limited to those that fit.
+        let size = min(max(1, Int(limit)), Self.maxBatchItems)
+        do throws(ClientError) {
+            for batch in names.isEmpty ? [[]] : UTF8Set(names).sortedByBytes().batches(of: size) {
+                try await addPages(of: batch, limit: limit, to: &topics)
+            }
+        } catch {
+            guard case .unsupportedRequest = error else { throw error }
+            return try await describeTopics(names)
+        }
+        return topics
+    }
+
+    private func addPages(
+        of sortedNames: [String], limit: Int32,
+        to topics: inout [String: Result<TopicDescription, ClientError>]
+    ) async throws(ClientError) {
         var cursor: DescribeTopicPartitionsRequest.Cursor?
         repeat {
-            let rest = names.sorted().filter { $0 >= cursor?.topicName ?? "" }
+            let rest = sortedNames.drop { UTF8Key($0) < UTF8Key(cursor?.topicName ?? "") }
             let request = DescribeTopicPartitionsRequest(
                 topics: rest.map { .init(name: $0) }, responsePartitionLimit: limit, cursor: cursor)
-            let page: DescribeTopicPartitionsResponse
-            do throws(ClientError) { page = try await call(.any, request) { $0 } } catch {
-                guard case .unsupportedRequest = error else { throw error }
-                return try await describeTopics(names)
-            }
+            let page = try await call(.any, request) { $0 }
             for topic in page.topics { Self.add(topic, to: &topics) }
             cursor = page.nextCursor.map {
                 .init(topicName: $0.topicName, partitionIndex: $0.partitionIndex)
             }
         } while cursor != nil
-        return topics
     }
 
     private static func add(

@@ -192,7 +192,14 @@ extension Admin {
     public func describeTopics(
         _ names: [String]? = nil
     ) async throws(ClientError) -> [String: Result<TopicDescription, ClientError>] {
-        let topics = try await metadata(names).topics
+        var topics: [MetadataResponse.MetadataResponseTopic] = []
+        if let names, names.count > Self.maxBatchItems {
+            for batch in names.batches(of: Self.maxBatchItems) {
+                topics += try await metadata(batch).topics
+            }
+        } else {
+            topics = try await metadata(names).topics
+        }
         return Dictionary(
             results: topics.map {
                 ($0.name ?? "", outcome($0.errorCode, nil, Self.description($0)))

@@ -101,6 +101,7 @@ extension ClientLoop<ShareConsumerCore> {
         }
         let outcome = await call.outcome()
         await stop { core, now in core.shutDown(now: now) }
+        waiters.setHandler(nil)
         try outcome.get()
     }
 }
@@ -128,8 +129,9 @@ final class ShareWaiters: Sendable {
         waiting.withLock { $0[id] = continuation }
     }
 
-    func setHandler(_ call: @escaping @Sendable (AcknowledgementResult) -> Void) {
-        handler.withLock { $0.call = call }
+    func setHandler(_ call: (@Sendable (AcknowledgementResult) -> Void)?) {
+        // The previous handler may be the consumer's last owner, so it outlives the lock.
+        _ = handler.withLock { exchange(&$0, with: Handler(call: call)) }
     }
 
     func emit(_ output: ShareConsumerCore.Output) {
