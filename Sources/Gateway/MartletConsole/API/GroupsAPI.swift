@@ -28,8 +28,7 @@ extension ConsoleAPI {
     }
 
     private func listing(_ id: String) async throws -> GroupListing {
-        let groups = try await admin.listGroups()
-        guard let group = groups.first(where: { $0.id.hasSameBytes(as: id) }) else {
+        guard let group = try await GroupView.listing(of: id, admin) else {
             throw ConsoleError(
                 404, "group '\(id)' does not exist, or you are not authorized to describe it",
                 remedy: "A group without members is deleted once its offsets have expired.")

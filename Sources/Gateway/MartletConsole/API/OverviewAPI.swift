@@ -31,8 +31,13 @@ extension ConsoleAPI {
         let topics = Set(
             try await snapshots.current().topics
                 .filter { topic == nil ? !$0.isInternal : $0.name == topic }.map(\.name))
-        let groups = UTF8Set(
-            try await admin.listGroups().map(\.id).filter { group?.hasSameBytes(as: $0) ?? true })
+        let listings =
+            if let group {
+                try await GroupView.listing(of: group, admin).map { [$0] } ?? []
+            } else {
+                try await admin.listGroups()
+            }
+        let groups = UTF8Set(listings.map(\.id))
         let points = await sampler.history.points(
             topics: { topics.contains($0) }, groups: { groups.contains($0) })
         func column(_ value: (TrafficHistory.Point) -> Double?) -> JSONValue {

@@ -26,7 +26,7 @@ struct ConnectClient: Sendable {
         let address = rest.hasSuffix("/") ? rest.dropLast() : rest
         guard url.hasPrefix(scheme), !address.contains(where: "/,@".contains) else {
             throw .invalidSetting(
-                key: "connect", value: URLPasswords.hidden(in: url),
+                key: "connect", value: URLPasswords.hidden(in: url, of: "url"),
                 reason: "expected http://host:port or https://host:port")
         }
         worker = try BrokerAddress.list(String(address), of: "connect")[0]

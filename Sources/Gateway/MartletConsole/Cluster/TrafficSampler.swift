@@ -122,10 +122,7 @@ actor TrafficSampler {
     private func commits() async -> Commits? {
         let admin = clients.bulkAdmin
         do {
-            let found = try await admin.listGroups().concurrentMap { group in
-                (group.id, try await admin.progressIfExists(group))
-            }
-            return Commits(found)
+            return try await admin.progress(ofAll: admin.listGroups())
         } catch {
             log.debug("The console cannot sample the groups: \(error)")
             return nil

@@ -35,19 +35,17 @@ struct GroupLag: Sendable {
     let clients: ClusterClients
     private var admin: Admin { clients.admin }
 
-    /// Returns the summaries of the groups, which are queried concurrently.
+    /// Returns the summaries of the groups.
     func summaries(_ groups: [GroupListing]) async -> UTF8Dictionary<Summary> {
-        let found = await withTaskGroup(of: (String, Summary, GroupProgress).self) { tasks in
-            for group in groups {
-                tasks.addTask {
-                    do throws(ClientError) {
-                        let view = try await GroupView.find(group, admin)
-                        let progress = try await admin.progress(group)
-                        return (group.id, Summary(members: view.members.count), progress)
-                    } catch { return (group.id, Summary(problem: "\(error)"), GroupProgress()) }
-                }
-            }
-            return await tasks.reduce(into: []) { $0.append($1) }
+        async let described = GroupView.find(groups, admin)
+        let commits = await admin.progressResults(groups)
+        let views = await described
+        let found = groups.map { group -> (String, Summary, GroupProgress) in
+            do throws(ClientError) {
+                let members = try views[group.id]?.get().members.count
+                let progress = try commits[group.id]?.get() ?? GroupProgress()
+                return (group.id, Summary(members: members), progress)
+            } catch { return (group.id, Summary(problem: "\(error)"), GroupProgress()) }
         }
         let bounds = await bounds(found.map(\.2.offsets))
         var summaries = UTF8Dictionary<Summary>()

@@ -28,15 +28,53 @@ struct GroupView: Sendable {
     static func find(
         _ listing: GroupListing, _ admin: Admin
     ) async throws(ClientError) -> GroupView {
-        switch listing.type.lowercased() {
-        case "share":
-            return GroupView(try await admin.describeShareGroups([listing.id]).result(listing.id))
-        case "streams":
-            return GroupView(
-                try await admin.describeStreamsGroups([listing.id]).result(listing.id))
-        default:
-            return GroupView(try await admin.describeGroups([listing.id]).result(listing.id))
+        try await find(listing.id, type: listing.type, admin)
+    }
+
+    private static func find(
+        _ id: String, type: String, _ admin: Admin
+    ) async throws(ClientError) -> GroupView {
+        switch type.lowercased() {
+        case "share": GroupView(try await admin.describeShareGroups([id]).result(id))
+        case "streams": GroupView(try await admin.describeStreamsGroups([id]).result(id))
+        default: GroupView(try await admin.describeGroups([id]).result(id))
         }
+    }
+
+    /// Describes many groups, of any types.
+    static func find(
+        _ listings: [GroupListing], _ admin: Admin
+    ) async -> UTF8Dictionary<Result<GroupView, ClientError>> {
+        let byType = UTF8Dictionary(grouping: listings) { $0.type.lowercased() }
+        let ids = listings.filter { !["share", "streams"].contains($0.type.lowercased()) }.map(\.id)
+        var views = await admin.describeGroups(exactIDs: ids).mapValues { $0.map(GroupView.init) }
+        for (id, result) in await admin.describeShareGroups(
+            exactIDs: byType["share"]?.map(\.id) ?? [])
+        {
+            views[id] = result.map(GroupView.init)
+        }
+        for (id, result) in await admin.describeStreamsGroups(
+            exactIDs: byType["streams"]?.map(\.id) ?? [])
+        {
+            views[id] = result.map(GroupView.init)
+        }
+        return views
+    }
+
+    /// Returns a group as `listGroups` would, apart from its protocol type; nil if it is not
+    /// listed. All groups are listed only if no coordinator describes this one.
+    static func listing(of id: String, _ admin: Admin) async throws(ClientError) -> GroupListing? {
+        for type in ["consumer", "share", "streams"] {
+            do {
+                let view = try await find(id, type: type, admin)
+                // Before version 6, DescribeGroups reports an unknown group as dead.
+                guard view.state != "Dead" else { continue }
+                return GroupListing(id: id, type: view.type, state: view.state)
+            } catch {
+                if error.isRetriable { throw error }
+            }
+        }
+        return try await admin.listGroups().first { $0.id.hasSameBytes(as: id) }
     }
 
     private init(_ group: GroupDescription) {
@@ -118,14 +156,35 @@ struct GroupProgress: Sendable {
 }
 
 extension Admin {
-    /// Returns a group's progress, or none if it was deleted or hidden after it was listed.
-    func progressIfExists(_ group: GroupListing) async throws(ClientError) -> GroupProgress {
-        do { return try await progress(group) } catch {
-            guard [.groupIDNotFound, .groupAuthorizationFailed].contains(error.kafkaError) else {
-                throw error
+    /// Returns the progress of many groups. A group that was deleted or hidden after it was listed
+    /// has none.
+    func progress(
+        ofAll groups: [GroupListing]
+    ) async throws(ClientError) -> UTF8Dictionary<GroupProgress> {
+        var found = UTF8Dictionary<GroupProgress>()
+        for (id, result) in await progressResults(groups) {
+            do { found[id] = try result.get() } catch {
+                guard [.groupIDNotFound, .groupAuthorizationFailed].contains(error.kafkaError)
+                else { throw error }
+                found[id] = GroupProgress()
             }
-            return GroupProgress()
         }
+        return found
+    }
+
+    /// Returns the progress of each group, or the error of querying it.
+    func progressResults(
+        _ groups: [GroupListing]
+    ) async -> UTF8Dictionary<Result<GroupProgress, ClientError>> {
+        let ids = groups.filter { $0.type.lowercased() != "share" }.map(\.id)
+        var results = await listGroupOffsets(exactIDs: ids).mapValues { result in
+            result.map { GroupProgress(offsets: $0.mapValues(\.offset.rawValue)) }
+        }
+        let shares = await each(groups.filter { $0.type.lowercased() == "share" }) {
+            group throws(ClientError) in try await self.progress(group)
+        }
+        for (group, result) in shares { results[group.id] = result }
+        return results
     }
 
     /// Returns a group's progress.

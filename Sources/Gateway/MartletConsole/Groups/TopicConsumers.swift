@@ -23,10 +23,13 @@ extension GroupLag {
     func consumers(of topic: ClusterSnapshot.Topic) async throws -> [TopicConsumer] {
         let admin = clients.admin
         let name = topic.name
-        let found = try await admin.listGroups().concurrentMap { group in
-            var progress = try await admin.progressIfExists(group)
+        let groups = try await admin.listGroups()
+        let commits = try await admin.progress(ofAll: groups)
+        let views = await GroupView.find(groups.filter { $0.state != "Empty" }, admin)
+        let found = try groups.map { group in
+            var progress = commits[group.id] ?? GroupProgress()
             progress.offsets = progress.offsets.filter { $0.key.topic == name }
-            return (group, progress, try await Self.members(of: group, reading: name, admin))
+            return (group, progress, try Self.members(of: views[group.id], reading: name))
         }.filter { !$0.1.offsets.isEmpty || $0.2 > 0 }
         let bounds = await bounds(found.map(\.1.offsets))
         return found.map { group, progress, members in
@@ -36,14 +39,15 @@ extension GroupLag {
     }
 
     private static func members(
-        of group: GroupListing, reading topic: String, _ admin: Admin
-    ) async throws(ClientError) -> Int {
-        guard group.state != "Empty" else { return 0 }
+        of view: Result<GroupView, ClientError>?, reading topic: String
+    ) throws(ClientError) -> Int {
         do {
-            return try await GroupView.find(group, admin).members
-                .count { $0.assignment.contains { $0.topic == topic } }
+            return try view?.get().members.count { $0.assignment.contains { $0.topic == topic } }
+                ?? 0
         } catch {
-            guard error.kafkaError == .groupIDNotFound else { throw error }
+            guard [.groupIDNotFound, .groupAuthorizationFailed].contains(error.kafkaError) else {
+                throw error
+            }
             return 0
         }
     }

@@ -85,6 +85,19 @@ enum ACLsTool: Tool {
 
     // MARK: List
 
+    /// An ACL with its strings, which are too costly to format for each comparison.
+    private struct Listed {
+        let rule: AccessRule
+        let resource: UTF8Key
+        let entry: UTF8Key
+
+        init(_ rule: AccessRule) {
+            self.rule = rule
+            resource = UTF8Key(rule.resourceText)
+            entry = UTF8Key(rule.entryText)
+        }
+    }
+
     private static func list(
         _ wanted: ACLOptions, asJSON: Bool, _ cluster: AdminSession, _ console: Console
     ) throws {
@@ -92,13 +105,11 @@ enum ACLsTool: Tool {
         for filter in wanted.resources.isEmpty ? [AccessRule(pattern: nil)] : wanted.resources {
             found.formUnion(try cluster.call { try await $0.describeACLs(filter) })
         }
-        let sorted = found.sorted {
-            (UTF8Key($0.resourceText), UTF8Key($0.entryText)) < (
-                UTF8Key($1.resourceText), UTF8Key($1.entryText)
-            )
+        let sorted = found.map(Listed.init).sorted {
+            ($0.resource, $0.entry) < ($1.resource, $1.entry)
         }
         if asJSON {
-            let shown = sorted.filter {
+            let shown = sorted.map(\.rule).filter {
                 wanted.principals.isEmpty || wanted.principals.containsBytes(of: $0.principal ?? "")
             }
             return console.print(JSONValue.array(shown.map(\.json)).description)
@@ -106,19 +117,17 @@ enum ACLsTool: Tool {
         guard !wanted.principals.isEmpty else { return show(sorted, console) }
         for principal in wanted.principals {
             console.print("ACLs for principal `\(principal)`")
-            show(sorted.filter { $0.principal.hasSameBytes(as: principal) }, console)
+            show(sorted.filter { $0.rule.principal.hasSameBytes(as: principal) }, console)
         }
     }
 
-    private static func show(_ rules: [AccessRule], _ console: Console) {
+    private static func show(_ rules: [Listed], _ console: Console) {
         for (index, rule) in rules.enumerated() {
-            if index == 0 || !rules[index - 1].resourceText.hasSameBytes(as: rule.resourceText) {
-                console.print("Current ACLs for resource `\(rule.resourceText)`:")
+            if index == 0 || rules[index - 1].resource != rule.resource {
+                console.print("Current ACLs for resource `\(rule.resource.string)`:")
             }
-            console.print("\t\(rule.entryText)")
-            if index == rules.count - 1
-                || !rules[index + 1].resourceText.hasSameBytes(as: rule.resourceText)
-            {
+            console.print("\t\(rule.entry.string)")
+            if index == rules.count - 1 || rules[index + 1].resource != rule.resource {
                 console.print()
             }
         }

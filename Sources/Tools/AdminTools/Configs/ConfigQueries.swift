@@ -41,11 +41,21 @@ extension ConfigEntry.Source {
 }
 
 extension AdminSession {
-    /// Returns all configs of each resource, with synonyms.
-    func configs(of resources: [ConfigResource]) throws -> [ConfigResource: [ConfigEntry]] {
-        guard !resources.isEmpty else { return [:] }
-        return try call { try await $0.describeConfigs(resources, includingSynonyms: true) }
-            .unwrapped(\.name)
+    /// Returns the configs of each resource, with synonyms.
+    ///
+    /// - Parameter isKept: selects the configs. The others are held for only one batch at a time.
+    func configs(
+        of resources: [ConfigResource],
+        keeping isKept: (ConfigResource, ConfigEntry) -> Bool = { _, _ in true }
+    ) throws -> [ConfigResource: [ConfigEntry]] {
+        var kept: [ConfigResource: [ConfigEntry]] = [:]
+        for batch in resources.batches(of: BulkLimits.topics) {
+            let found = try call { try await $0.describeConfigs(batch, includingSynonyms: true) }
+            for (resource, entries) in try found.unwrapped(\.name) {
+                kept[resource] = entries.filter { isKept(resource, $0) }
+            }
+        }
+        return kept
     }
 
     /// Sets configs of one resource. A `nil` value deletes the config.

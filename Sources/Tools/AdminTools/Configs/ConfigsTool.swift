@@ -119,12 +119,12 @@ enum ConfigsTool: Tool {
         }
         let names = try entity.name.map { [$0] } ?? allNames(kind, cluster)
         let resources = names.map { ConfigResource(kind, $0) }
-        let found = try cluster.configs(of: resources)
+        let found = try cluster.configs(of: resources) { resource, entry in
+            all || entry.source == entity.dynamicSource(of: resource.name)
+        }
         var documents: [JSONValue] = []
         for resource in resources {
-            let source = entity.dynamicSource(of: resource.name)
-            let entries = (found[resource] ?? [])
-                .filter { all || $0.source == source }.sorted { $0.name < $1.name }
+            let entries = (found[resource] ?? []).sorted { $0.name < $1.name }
             documents.append(
                 [
                     "type": .string(entity.type), "name": .string(resource.name),

@@ -31,9 +31,9 @@ struct QuotaConfigs {
     // MARK: Describe
 
     func describe(_ cluster: AdminSession, isJSON: Bool) throws {
-        let quotas = try quotas(cluster).map { entity, values in
-            (entity: entity, values: values.sorted { $0.key < $1.key })
-        }.sorted { UTF8Key(Self.subject($0.entity)) < UTF8Key(Self.subject($1.entity)) }
+        let quotas = try quotas(cluster).map { (key: UTF8Key(Self.subject($0.entity)), quota: $0) }
+            .sorted { $0.key < $1.key }
+            .map { (entity: $1.entity, values: $1.values.sorted { $0.key < $1.key }) }
         var credentials: UTF8Dictionary<Result<[ScramMechanism: Int32], ClientError>> = [:]
         if isUsersOnly, entities[0].name != "" {
             let users = entities[0].name.map { [$0] }

@@ -50,6 +50,12 @@ extension GroupListing {
 }
 
 extension AdminSession {
+    /// Returns the address of each live broker.
+    func brokerAddresses() throws -> [BrokerID: BrokerAddress] {
+        let nodes = try call { try await $0.describeCluster().nodes }
+        return Dictionary(nodes.map { ($0.id, $0.address) }) { first, _ in first }
+    }
+
     /// Describes consumer groups, with one result per ID. Groups with another protocol type yield
     /// an error.
     func describeConsumerGroups(

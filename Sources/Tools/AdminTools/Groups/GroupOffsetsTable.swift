@@ -34,25 +34,40 @@ struct GroupOffsetsTable {
     let group: String
     let rows: [Row]
 
+    /// The committed offsets of groups, and the log end offsets of their partitions.
+    struct Offsets {
+        fileprivate let committed:
+            UTF8Dictionary<Result<[TopicPartition: CommittedOffset], ClientError>>
+        fileprivate let ends: [TopicPartition: Result<FoundOffset, ClientError>]
+
+        /// Queries the offsets of all groups together, and each partition's end only once.
+        init(of groups: [GroupDescription], _ cluster: AdminSession) throws {
+            let ids = groups.filter { $0.groupState != .dead }.map(\.id)
+            committed = try cluster.call { await $0.listGroupOffsets(exactIDs: ids) }
+            var partitions = Set(groups.lazy.flatMap(\.members).flatMap(\.assignment))
+            for case .success(let offsets) in committed.values {
+                partitions.formUnion(offsets.keys)
+            }
+            let specs = Dictionary(uniqueKeysWithValues: partitions.map { ($0, OffsetSpec.latest) })
+            ends = try cluster.call { try await $0.listOffsets(specs) }
+        }
+    }
+
     /// Returns one row per partition: first the assigned ones, starting with the member that has
     /// the most, and then the unassigned ones that have a committed offset.
-    static func rows(
-        of group: GroupDescription, _ cluster: AdminSession
-    ) throws -> [Row] {
-        guard group.groupState != .dead else { return [] }
-        let committed = try cluster.call { try await $0.listGroupOffsets(group.id) }
+    ///
+    /// - Throws: the error of querying the group's offsets.
+    static func rows(of group: GroupDescription, _ offsets: Offsets) throws -> [Row] {
+        guard let committed = try offsets.committed[group.id]?.get() else { return [] }
         let members = group.members.filter { !$0.assignment.isEmpty }.sorted {
             ($1.assignment.count, $0.id) < ($0.assignment.count, $1.id)
         }
         let assigned = members.flatMap { member in member.assignment.map { ($0, member) } }
         let free = Set(committed.keys).subtracting(assigned.map(\.0)).sorted()
-        let wanted = Dictionary(
-            (assigned.map(\.0) + free).map { ($0, OffsetSpec.latest) }, uniquingKeysWith: { $1 })
-        let ends = try cluster.call { try await $0.listOffsets(wanted) }
         func row(_ partition: TopicPartition, _ member: GroupDescription.Member?) -> Row {
             Row(
                 partition: partition, committed: committed[partition],
-                logEndOffset: (try? ends[partition]?.get())?.offset, member: member)
+                logEndOffset: (try? offsets.ends[partition]?.get())?.offset, member: member)
         }
         return assigned.map(row) + free.map { row($0, nil) }
     }

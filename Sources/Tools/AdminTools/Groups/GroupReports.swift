@@ -24,42 +24,56 @@ struct GroupReports {
     func run() throws -> Int32 {
         let descriptions = try cluster.describeConsumerGroups(groups)
         let results = groups.compactMap { descriptions[$0] }
-        let code = try GroupCommand.consumer.report(
-            results, options, console, json: json, show: show)
-        for case .success(let group) in results where group.groupState == .dead { return 1 }
-        return code
+        let described = results.compactMap { try? $0.get() }
+        let code =
+            if options.has("--members") {
+                try reportMembers(results)
+            } else if options.has("--state") {
+                try reportStates(results, cluster.brokerAddresses())
+            } else {
+                try reportOffsets(results, GroupOffsetsTable.Offsets(of: described, cluster))
+            }
+        return described.contains { $0.groupState == .dead } ? 1 : code
     }
 
-    private func show(_ group: GroupDescription) throws {
-        let isVerbose = options.has("--verbose")
-        if options.has("--members") {
+    private typealias Results = [Result<GroupDescription, ClientError>]
+    private var isVerbose: Bool { options.has("--verbose") }
+
+    private func reportMembers(_ results: Results) throws -> Int32 {
+        try GroupCommand.consumer.report(results, options, console) { group in
+            GroupMembersTable(group, hasRows: true).json
+        } show: { group in
             let hasRows = try announces(group, rows: group.members.count)
             console.write(GroupMembersTable(group, hasRows: hasRows).text(isVerbose: isVerbose))
-        } else if options.has("--state") {
+        }
+    }
+
+    private func reportStates(
+        _ results: Results, _ addresses: [BrokerID: BrokerAddress]
+    ) throws -> Int32 {
+        try GroupCommand.consumer.report(results, options, console) { group in
+            GroupStateTable(group, addresses[group.coordinator]).json
+        } show: { group in
             guard try announces(group, rows: 1) else { return }
             console.write(
-                GroupStateTable(group, try coordinator(of: group)).text(isVerbose: isVerbose))
-        } else {
-            let rows = try GroupOffsetsTable.rows(of: group, cluster)
+                GroupStateTable(group, addresses[group.coordinator]).text(isVerbose: isVerbose))
+        }
+    }
+
+    private func reportOffsets(
+        _ results: Results, _ offsets: GroupOffsetsTable.Offsets
+    ) throws -> Int32 {
+        try GroupCommand.consumer.report(results, options, console) { group in
+            [
+                "group": .string(group.id), "state": .string(group.groupState.rawValue),
+                "partitions": .array(try GroupOffsetsTable.rows(of: group, offsets).map(\.json)),
+            ]
+        } show: { group in
+            let rows = try GroupOffsetsTable.rows(of: group, offsets)
             guard try announces(group, rows: rows.count) else { return }
             console.write(
                 GroupOffsetsTable(group: group.id, rows: rows).text(isVerbose: isVerbose))
         }
-    }
-
-    private func json(_ group: GroupDescription) throws -> JSONValue {
-        if options.has("--members") { return GroupMembersTable(group, hasRows: true).json }
-        if options.has("--state") { return GroupStateTable(group, try coordinator(of: group)).json }
-        let rows = try GroupOffsetsTable.rows(of: group, cluster)
-        return [
-            "group": .string(group.id), "state": .string(group.groupState.rawValue),
-            "partitions": .array(rows.map(\.json)),
-        ]
-    }
-
-    private func coordinator(of group: GroupDescription) throws -> BrokerAddress? {
-        try cluster.call { try await $0.describeCluster().nodes }
-            .first { $0.id == group.coordinator }?.address
     }
 
     /// Prints any notice about the group's state to standard error. Returns whether there are rows

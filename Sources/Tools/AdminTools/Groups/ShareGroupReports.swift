@@ -48,10 +48,13 @@ struct ShareGroupReports {
     func run(_ groups: [String]) throws -> Int32 {
         let descriptions = try cluster.call { await $0.describeShareGroups(exactIDs: groups) }
         let results = groups.compactMap { descriptions[$0] }
-        return try GroupCommand.share.report(results, options, console, json: json, show: show)
+        let addresses = options.has("--state") ? try cluster.brokerAddresses() : [:]
+        return try GroupCommand.share.report(results, options, console, json: json) { group in
+            try show(group, at: addresses[group.coordinator])
+        }
     }
 
-    private func show(_ group: ShareGroupDescription) throws {
+    private func show(_ group: ShareGroupDescription, at address: BrokerAddress?) throws {
         guard options.has("--members") || options.has("--state") else {
             return showOffsets(group.id, try progress(of: group.id))
         }
@@ -59,7 +62,7 @@ struct ShareGroupReports {
             console.error("\nShare group '\(group.id)' has no active members.")
         }
         if options.has("--state") {
-            try showState(group)
+            showState(group, at: address)
         } else if !group.members.isEmpty {
             showMembers(group)
         }
@@ -116,9 +119,7 @@ struct ShareGroupReports {
         }.sorted().joined(separator: ";")
     }
 
-    private func showState(_ group: ShareGroupDescription) throws {
-        let address = try cluster.call { try await $0.describeCluster().nodes }
-            .first { $0.id == group.coordinator }?.address
+    private func showState(_ group: ShareGroupDescription, at address: BrokerAddress?) {
         let host = address.map { "\($0.host):\($0.port)" } ?? GroupReports.missing
         write([
             Column("GROUP", [group.id]),

@@ -18,10 +18,13 @@ struct StreamsGroupReports {
     func run(_ groups: [String]) throws -> Int32 {
         let descriptions = try cluster.describeStreamsGroups(groups)
         let results = groups.compactMap { descriptions[$0] }
-        return try GroupCommand.streams.report(results, options, console, json: json, show: show)
+        let addresses = options.has("--state") ? try cluster.brokerAddresses() : [:]
+        return try GroupCommand.streams.report(results, options, console, json: json) { group in
+            try show(group, at: addresses[group.coordinator])
+        }
     }
 
-    private func show(_ group: StreamsGroupDescription) throws {
+    private func show(_ group: StreamsGroupDescription, at address: BrokerAddress?) throws {
         if group.members.isEmpty {
             console.error("\nStreams group '\(group.id)' has no active members.")
         }
@@ -29,7 +32,7 @@ struct StreamsGroupReports {
         if options.has("--members") {
             if !group.members.isEmpty { showMembers(group, width) }
         } else if options.has("--state") {
-            try showState(group, width)
+            showState(group, at: address, width)
         } else {
             try showOffsets(group, width)
         }
@@ -63,9 +66,9 @@ struct StreamsGroupReports {
             ], rows, [width, 25, 15 + memberWidth, 15, 15] + lastWidths)
     }
 
-    private func showState(_ group: StreamsGroupDescription, _ width: Int) throws {
-        let address = try cluster.call { try await $0.describeCluster().nodes }
-            .first { $0.id == group.coordinator }?.address
+    private func showState(
+        _ group: StreamsGroupDescription, at address: BrokerAddress?, _ width: Int
+    ) {
         let host = address.map { "\($0.host):\($0.port)" } ?? GroupReports.missing
         let coordinator = "\(host) (\(group.coordinator))"
         let assignor = group.assignor ?? ""
@@ -102,11 +105,19 @@ struct StreamsGroupReports {
     private func offsets(of group: StreamsGroupDescription) throws -> [PartitionOffsets] {
         let topics = group.inputTopics.union(group.subtopologies.flatMap(\.repartitionSourceTopics))
         let committed = try cluster.call { try await $0.listGroupOffsets(group.id) }
-        // A group can name topics that do not exist yet.
-        let existing = try cluster.call { try await $0.listTopics() }.map(\.name)
-            .filter(topics.contains)
-        guard !existing.isEmpty else { return [] }
-        let partitions = try cluster.partitions(of: existing).keys.sorted()
+        let names = Array(topics)
+        // A group can name topics that do not exist yet, or that this user may not describe.
+        let omitted: [KafkaError?] = [
+            .unknownTopicOrPartition, .invalidTopicException, .topicAuthorizationFailed,
+        ]
+        let partitions = try cluster.call { try await $0.describeTopics(names) }
+            .filter { _, result in
+                if case .failure(let error) = result {
+                    !omitted.contains(error.kafkaError)
+                } else {
+                    true
+                }
+            }.unwrapped { "Topic '\($0)'" }.byPartition.keys.sorted()
         let starts = try cluster.offsets(.earliest, of: partitions)
         let ends = try cluster.offsets(.latest, of: partitions)
         return partitions.map {

@@ -53,7 +53,8 @@ enum GetOffsetsTool: Tool {
         _ console: Console
     ) {
         var documents: [JSONValue] = []
-        for (partition, result) in results.sorted(by: { $0.key.description < $1.key.description }) {
+        let named = results.map { (name: $0.key.description, entry: $0) }
+        for (partition, result) in named.sorted(by: { $0.name < $1.name }).map(\.entry) {
             switch result {
             case .failure(let error):
                 console.error(

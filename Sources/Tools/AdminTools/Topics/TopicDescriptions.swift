@@ -6,7 +6,9 @@ import ToolSupport
 enum TopicDescriptions {
     static func run(_ options: ParsedOptions, _ cluster: AdminSession, _ console: Console) throws {
         let found = try fetch(options, cluster)
-        let configs = try cluster.configs(of: found.map { .topic($0.name) })
+        let configs = try cluster.configs(of: found.map { .topic($0.name) }) { _, entry in
+            !entry.isDefault || entry.name == "min.insync.replicas"
+        }
         let live = Set(try cluster.call { try await $0.describeCluster().nodes }.map(\.id))
         let moves = try reassignments(cluster)
         let topics = found.map { topic in

@@ -5,6 +5,7 @@ import ToolSupport
 /// A topic as `topics --describe` shows it.
 struct TopicReport {
     var topic: TopicDescription
+    /// The configs that differ from their defaults, and `min.insync.replicas`.
     var configs: [ConfigEntry] = []
     /// The reassignments in progress, for all topics.
     var reassignments: [TopicPartition: OngoingReassignment] = [:]

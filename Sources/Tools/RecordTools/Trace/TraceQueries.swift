@@ -134,12 +134,14 @@ struct TraceQueries {
         do {
             let ids = try cluster.call { try await $0.listGroups() }.filter(\.isConsumerGroup).map(
                 \.id)
+            let offsets = try cluster.call { await $0.listGroupOffsets(exactIDs: ids) }
             let descriptions = try cluster.call { await $0.describeGroups(exactIDs: ids) }
             for id in ids {
-                let committed = try cluster.call { try await $0.listGroupOffsets(id, [partition]) }
+                guard let offset = try offsets[id]?.get()[partition]?.offset.rawValue else {
+                    continue
+                }
                 let members = (try? descriptions[id]?.get())?.members ?? []
                 let member = members.first { $0.assignment.contains(partition) }
-                guard let offset = committed[partition]?.offset.rawValue else { continue }
                 trace.groups.append(.init(id: id, committed: offset, member: member?.clientID))
             }
             try findCommits(&trace)

@@ -28,7 +28,8 @@ enum ConfigurationTables {
         ("client-metrics", ClientMetricsConfigs.all),
         (
             "martlet",
-            (BrokerConfigs.martlet + BrokerConfigs.healing + TableConfigs.node)
+            (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.limits
+                + TableConfigs.node)
                 .sorted { $0.name < $1.name }
         ),
         ("node", BrokerConfigs.node),

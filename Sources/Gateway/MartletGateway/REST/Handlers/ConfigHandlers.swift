@@ -70,16 +70,16 @@ extension RESTService {
     }
 
     /// Returns a config's value as this gateway shows it.
-    func shown(_ value: String?) -> String? {
-        settings.isReadOnly ? value.map { URLPasswords.hidden(in: $0) } : value
+    func shown(_ value: String?, of key: String) -> String? {
+        settings.isReadOnly ? value.map { URLPasswords.hidden(in: $0, of: key) } : value
     }
 
     func item(_ entry: ConfigEntry) -> ConfigItem {
         ConfigItem(
-            entry.name, shown(entry.value), isReadOnly: entry.isReadOnly,
+            entry.name, shown(entry.value, of: entry.name), isReadOnly: entry.isReadOnly,
             isSensitive: entry.isSensitive, source: entry.source.rawValue,
             synonyms: entry.synonyms.map {
-                .init($0.name, shown($0.value), source: $0.source.rawValue)
+                .init($0.name, shown($0.value, of: $0.name), source: $0.source.rawValue)
             })
     }
 

@@ -28,7 +28,7 @@ extension RESTService {
                     "configs": .object(
                         JSONObject(
                             configs.sorted { $0.name < $1.name }.map {
-                                ($0.name, .stringOrNull(shown($0.value)))
+                                ($0.name, .stringOrNull(shown($0.value, of: $0.name)))
                             })), "partitions": .array(topic.partitions.map(\.proxyReply)),
                 ]))
         case .partitions:
