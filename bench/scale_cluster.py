@@ -35,6 +35,22 @@ def status(node: Any, key: str) -> int:
     return int(found[1])
 
 
+def metadata_matches(node: Any, pattern: str) -> list[re.Match[str]]:
+    """Returns the matches of a pattern in the records of the node's metadata log, as `dump-log` prints them."""
+    logs = ",".join(map(str, sorted(node.folder.glob("data/__cluster_metadata-0/*.log"))))
+    with subprocess.Popen([BINARY, "dump-log", "--cluster-metadata-decoder", "--files", logs],
+                          stdout=subprocess.PIPE, text=True) as dump:
+        assert dump.stdout
+        found = [match for line in dump.stdout if (match := re.search(pattern, line))]
+    assert dump.returncode == 0
+    return found
+
+
+def fenced_brokers(node: Any) -> list[int]:
+    """Returns the id of the broker for each fencing in the node's metadata log."""
+    return [int(match[1]) for match in metadata_matches(node, r'"brokerId":(\d+),"brokerEpoch":\d+,"fenced":1\b')]
+
+
 class YieldingMartlet(Martlet):
     """Runs a broker at idle priority.
 
@@ -125,14 +141,7 @@ class LargeCluster:
         self.await_partitions(topics, "full ISRs", lambda _, isr: len(isr) == REPLICAS)
 
     def fenced(self) -> list[int]:
-        """Returns the id of the broker for each fencing in the metadata log."""
-        logs = ",".join(map(str, sorted(self.controllers[0].folder.glob("data/__cluster_metadata-0/*.log"))))
-        with subprocess.Popen([BINARY, "dump-log", "--cluster-metadata-decoder", "--files", logs],
-                              stdout=subprocess.PIPE, text=True) as dump:
-            assert dump.stdout
-            found = [re.search(r'"brokerId":(\d+),"brokerEpoch":\d+,"fenced":1\b', line) for line in dump.stdout]
-        assert dump.returncode == 0
-        return [int(match[1]) for match in found if match]
+        return fenced_brokers(self.controllers[0])
 
     def close(self) -> None:
         self.kill([node for node in self.cluster.nodes if node.is_up()])

@@ -37,6 +37,14 @@ endif
 scale: build clients
 	$(VENV)/bin/python bench/scale.py $(SIZES)
 
+## growth: every request and listing on a large cluster and on a tenth of it; SCALE=0.1 and ONLY=Acls shorten the run
+growth: build clients
+	$(VENV)/bin/python bench/growth.py $(if $(SCALE),--scale $(SCALE)) $(if $(ONLY),--only '$(ONLY)')
+
+## churn: create and delete every kind of item for 30 minutes, and check that each process levels off
+churn: build clients
+	$(VENV)/bin/python bench/churn.py $(if $(ONLY),--only '$(ONLY)')
+
 ## link-order: profile which functions a node runs, and link them together (ADR 24)
 link-order: build clients
 	scripts/install-packages valgrind
@@ -130,5 +138,5 @@ previous-release: $(if $(PREVIOUS_MARTLET),,.build/previous/martlet)
 chaos: programs clients
 	ROUNDS=$(or $(ROUNDS),200) $(VENV)/bin/python -m pytest -s -m slow tests-clients/replication/test_chaos.py
 
-.PHONY: bench scale link-order simulate planted marks coverage power-cuts fuzz fuzz-smoke release-check soak \
+.PHONY: bench scale growth churn link-order simulate planted marks coverage power-cuts fuzz fuzz-smoke release-check soak \
     all-features test-tsan test-tsan-swift test-tsan-clients build-tsan previous-release chaos

@@ -1,6 +1,7 @@
 """Encodes requests and decodes responses of any API and version, from the files in Schemas/."""
 
 import dataclasses
+import functools
 import pathlib
 import re
 import struct
@@ -13,6 +14,7 @@ FIXED = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "u
 FIELD = re.compile(r"(\w+): (\[\])?(\w+)\??(?: (\d\S*))?(.*)")
 
 
+@functools.cache
 def contains(versions: str | None, version: int) -> bool:
     """Returns whether a range such as `3`, `3+` or `3-5` has the version."""
     if versions is None:
@@ -39,6 +41,7 @@ class Message:
         flexible = re.search(r"flexible (\S+)", head)
         self.flexible = flexible[1] if flexible else "32767"
         self.structs: dict[str, list[Field]] = {"": []}
+        self.fields = functools.cache(self._fields)
         path = [""]
         for line in filter(None, lines):
             if line == "}":
@@ -55,7 +58,7 @@ class Message:
                 path.append(kind)
                 self.structs[kind] = []
 
-    def fields(self, kind: str, version: int) -> list[Field]:
+    def _fields(self, kind: str, version: int) -> list[Field]:
         return [f for f in self.structs[kind] if contains(f.versions, version) and not f.is_tagged]
 
     def encode(self, version: int, values: dict, kind: str = "") -> bytes:
