@@ -327,6 +327,27 @@ groups:
             Effect: requests wait for the broker's CPU. Remedy: move leaders to other brokers, or add cores.
           condition: event-loops-busy
           manual: docs/operations/running-a-cluster.md#capacity
+      - alert: KafkaThreadStalled
+        expr: martlet_stall_cpu_seconds > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Thread {{ $labels.thread }} of {{ $labels.instance }} spent {{ $value | humanizeDuration }} on {{ $labels.request }} {{ $labels.principal }} {{ $labels.client_id }}"
+          description: >-
+            Effect: the thread's other clients, or the cluster's heartbeats, waited that long. Remedy: make the
+            named client send smaller or fewer such requests, and report the stall as a bug.
+          condition: thread-stalled
+          manual: docs/operations/stalls.md#long-steps
+      - alert: KafkaManyItems
+        expr: martlet_items >= martlet_items_warning_level
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds {{ $value }} {{ $labels.kind }}"
+          description: >-
+            Effect: the node may run out of memory, or reject new ones at its limit. Remedy: fix the client that
+            creates them, or set a limit above the number that you expect.
+          condition: many-items
+          manual: docs/operations/limits.md#too-many-items
       - alert: KafkaConsumerLagGrows
         expr: max by (consumergroup) (kafka_consumergroup_max_lag_seconds{consumergroup!="martlet-tables"}) > 300 and on (consumergroup) sum by (consumergroup) (deriv(kafka_consumergroup_lag_sum[10m])) > 0
         for: 10m
