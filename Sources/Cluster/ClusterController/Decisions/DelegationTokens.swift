@@ -178,6 +178,14 @@ extension Controller {
         return found
     }
 
+    /// Returns the number of tokens that `describeDelegationTokens` examines, or a number of at
+    /// least `limit`.
+    package func tokenCount(of request: DescribeDelegationTokenRequest, limit: Int) -> Int {
+        request.principals?.reduce(0) {
+            $0 + image.security.tokens(of: $1, limit: limit - $0).count
+        } ?? image.security.delegationTokens.count
+    }
+
     /// Returns the tokens for which `mayView` is true and that one of the requested principals
     /// owns, has requested or may renew.
     public func describeDelegationTokens(
@@ -188,17 +196,23 @@ extension Controller {
             return DescribeDelegationTokenResponse(
                 errorCode: KafkaError.delegationTokenAuthDisabled.rawValue)
         }
-        let owners = request.owners.map { owners in
-            UTF8Set(owners.map { "\($0.principalType):\($0.principalName)" })
+        let security = image.security
+        let selected = request.principals.map { principals in
+            let tokens = principals.flatMap { security.tokens(of: $0) }
+            return UTF8Dictionary(tokens.map { ($0.tokenID, $0) }).valuesSortedByKey()
         }
-        let found = image.security.delegationTokens.values.filter { token in
-            let principals = [token.owner, token.requester] + token.renewers
-            return principals.contains { owners?.contains($0) ?? true } && mayView(token)
-        }
+        let found = (selected ?? Array(security.delegationTokens.values)).filter(mayView)
         return DescribeDelegationTokenResponse(
             tokens: found.map {
                 .init($0, code: settings.code(ofToken: $0.tokenID), version: version)
             })
+    }
+}
+
+extension DescribeDelegationTokenRequest {
+    /// The distinct principals whose tokens are requested, or `nil` for all tokens.
+    fileprivate var principals: [String]? {
+        owners.map { Array(UTF8Set($0.map { "\($0.principalType):\($0.principalName)" })) }
     }
 }
 

@@ -56,6 +56,7 @@ public struct SecurityImage: Equatable, Sendable {
     /// The delegation tokens, by token id.
     public internal(set) var delegationTokens = SortedMap<UTF8Key, DelegationTokenRecord>()
     private var indexedACLs = ReplayOnly(value: ACLIndex())
+    private var tokenHolders = ReplayOnly(value: SortedMap<TokenHolder, DelegationTokenRecord>())
     /// `nil` until `indexTokens` is called.
     private var tokenIndex = ReplayOnly<TokenIndex?>(value: nil)
 
@@ -74,6 +75,18 @@ public struct SecurityImage: Equatable, Sendable {
     func tokens(mayHaveCode code: [UInt8]) -> [DelegationTokenRecord] {
         tokenIndex.value?.candidates(for: code).compactMap { delegationTokens[$0] }
             ?? Array(delegationTokens.values)
+    }
+
+    /// Returns the first `limit` tokens that a principal owns, has requested or may renew.
+    func tokens(of principal: String, limit: Int = .max) -> [DelegationTokenRecord] {
+        var found: [DelegationTokenRecord] = []
+        let first = TokenHolder(principal: UTF8Key(principal), tokenID: UTF8Key(""))
+        tokenHolders.value.scan(from: first) { holder, token in
+            guard holder.principal == first.principal, found.count < limit else { return false }
+            found.append(token)
+            return true
+        }
+        return found
     }
 
     mutating func apply(_ record: AccessControlEntryRecord) {
@@ -112,14 +125,35 @@ public struct SecurityImage: Equatable, Sendable {
         }
     }
 
-    mutating func apply(_ record: DelegationTokenRecord) {
-        delegationTokens[UTF8Key(record.tokenID)] = record
-        tokenIndex.value?.set(record.tokenID, exists: true)
-    }
+    mutating func apply(_ record: DelegationTokenRecord) { setToken(record.tokenID, to: record) }
 
-    mutating func apply(_ record: RemoveDelegationTokenRecord) {
-        delegationTokens[UTF8Key(record.tokenID)] = nil
-        tokenIndex.value?.set(record.tokenID, exists: false)
+    mutating func apply(_ record: RemoveDelegationTokenRecord) { setToken(record.tokenID, to: nil) }
+
+    private mutating func setToken(_ id: String, to token: DelegationTokenRecord?) {
+        for holder in delegationTokens[UTF8Key(id)]?.holders ?? [] {
+            tokenHolders.value[holder] = nil
+        }
+        for holder in token?.holders ?? [] { tokenHolders.value[holder] = token }
+        delegationTokens[UTF8Key(id)] = token
+        tokenIndex.value?.set(id, exists: token != nil)
+    }
+}
+
+/// A principal that owns, has requested or may renew a delegation token.
+private struct TokenHolder: Comparable, Sendable {
+    let principal: UTF8Key
+    let tokenID: UTF8Key
+
+    static func < (a: TokenHolder, b: TokenHolder) -> Bool {
+        (a.principal, a.tokenID) < (b.principal, b.tokenID)
+    }
+}
+
+extension DelegationTokenRecord {
+    fileprivate var holders: [TokenHolder] {
+        ([owner, requester] + renewers).map {
+            TokenHolder(principal: UTF8Key($0), tokenID: UTF8Key(tokenID))
+        }
     }
 }
 

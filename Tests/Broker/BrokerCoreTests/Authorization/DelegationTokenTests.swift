@@ -56,6 +56,26 @@ import Testing
         #expect(try alice.call(unknown).errorCode == code(.delegationTokenNotFound))
     }
 
+    @Test func tokensAreFoundByEachOfTheirPrincipals() throws {
+        let shared = try alice.call(
+            CreateDelegationTokenRequest(
+                renewers: [.init(principalType: "User", principalName: "bob")], maxLifetimeMs: -1))
+        let own = try bob.call(CreateDelegationTokenRequest(maxLifetimeMs: -1))
+        func found(_ users: [String]) throws -> [String] {
+            let request = DescribeDelegationTokenRequest(
+                owners: users.map { .init(principalType: "User", principalName: $0) })
+            let ids = try guarded.admin.call(request).tokens.map(\.tokenID)
+            let examined = guarded.node.view.controller.tokenCount(of: request, limit: 10)
+            #expect(examined <= users.count * ids.count)
+            return ids
+        }
+        #expect(try found(["alice"]) == [shared.tokenID])
+        #expect(try found(["bob", "alice", "bob"]) == [shared.tokenID, own.tokenID].sorted())
+        #expect(try found(["ali", "carol"]).isEmpty && found([]).isEmpty)
+        _ = try alice.call(ExpireDelegationTokenRequest(hmac: shared.hmac, expiryTimePeriodMs: -1))
+        #expect(try found(["alice", "bob"]) == [own.tokenID])
+    }
+
     @Test func tokensExpireImmediatelyOrLater() throws {
         let token = try alice.call(CreateDelegationTokenRequest(maxLifetimeMs: 8_000))
         #expect(token.maxTimestampMs - token.issueTimestampMs == 8_000)

@@ -49,7 +49,7 @@ private struct DelegationTokenHandler {
             return loop.respond(DescribeDelegationTokenResponse(errorCode: error), to: context)
         }
         let own = context.requester.principal.description
-        let count = loop.view.image.security.delegationTokens.count
+        let count = loop.view.controller.tokenCount(of: request, limit: WorkBudget.slice)
         loop.respond(to: context, work: count * WorkBudget.operation) { view, permits in
             view.controller.describeDelegationTokens(request, version: context.apiVersion) {
                 token in
