@@ -11,6 +11,8 @@ public struct GroupLag: Sendable {
         package var lag: Int64 = 0
         /// Milliseconds since the first of those records was written.
         package var lagMs: Int64 = 0
+        /// `false` if the partition exists, but its end is not known. It then has no lag metrics.
+        package var isKnown = true
     }
 
     package let groupID: String
@@ -23,6 +25,8 @@ public struct GroupLag: Sendable {
     fileprivate var totalLag: Int64 = 0
     fileprivate var maxLag: Int64 = 0
     fileprivate var maxLagMs: Int64 = 0
+    /// Whether the totals include every partition.
+    fileprivate var isKnown = true
 
     /// Creates a lag of zero, to which the group's positions are then added.
     init(_ group: GroupMetrics, _ detail: MetricsDetail) {
@@ -38,6 +42,7 @@ public struct GroupLag: Sendable {
         totalLag = totalLag.saturatingSum(position.lag)
         maxLag = Swift.max(maxLag, position.lag)
         maxLagMs = Swift.max(maxLagMs, position.lagMs)
+        isKnown = isKnown && position.isKnown
         if detail == .full { positions.append(position) }
     }
 }
@@ -57,52 +62,65 @@ extension [GroupLag] {
             confluent: "kafka_consumergroup_group_\(confluent)")
     }
 
-    private func positionFamilies(_ label: StaticString) -> [MetricFamily] {
+    private func positionLabels(_ label: StaticString, includesUnknown: Bool) -> LabelTable {
         var labels = LabelTable()
         for group in self {
-            for position in group.positions {
+            for position in group.positions where includesUnknown || position.isKnown {
                 labels.add([
                     (label, group.groupID), ("topic", position.partition.topic),
                     ("partition", "\(position.partition.partition)"),
                 ])
             }
         }
+        return labels
+    }
+
+    private func groupLabels(_ label: StaticString) -> LabelTable {
+        var labels = LabelTable()
+        for group in self { labels.add([(label, group.groupID)]) }
+        return labels
+    }
+
+    private func positionFamilies(_ label: StaticString) -> [MetricFamily] {
+        let all = positionLabels(label, includesUnknown: true)
+        let labels = allSatisfy(\.isKnown) ? all : positionLabels(label, includesUnknown: false)
         let positions = lazy.map(\.positions).joined()
+        let known = positions.filter(\.isKnown)
         return [
             MetricFamily(
                 name("current_offset", "offset"), .gauge,
-                "The group's committed offset for the partition.", labels,
+                "The group's committed offset for the partition.", all,
                 [Int](positions.map { Int($0.offset) })),
             MetricFamily(
                 name("lag", "lag"), .gauge,
                 "Consumer lag: records between the group's committed offset and the end of "
-                    + "the partition.", labels, [Int](positions.map { Int($0.lag) })),
+                    + "the partition.", labels, [Int](known.map { Int($0.lag) })),
             MetricFamily(
                 name("lag_seconds", "lag_seconds"), .gauge,
                 "Consumer lag in seconds: the age of the oldest record that the group has not "
-                    + "consumed.", labels, [Double](positions.map { Double($0.lagMs) / 1000 })),
+                    + "consumed.", labels, [Double](known.map { Double($0.lagMs) / 1000 })),
         ]
     }
 
     private func totalFamilies(_ label: StaticString) -> [MetricFamily] {
-        var names = LabelTable()
-        for group in self { names.add([(label, group.groupID)]) }
+        let known = filter(\.isKnown)
+        let names = known.groupLabels(label)
         return [
             MetricFamily(
                 name("lag_sum", "sum_lag"), .gauge,
                 "The group's lag in records, summed over its partitions.", names,
-                map { Int($0.totalLag) }),
+                known.map { Int($0.totalLag) }),
             MetricFamily(
                 name("max_lag", "max_lag"), .gauge,
                 "The group's highest lag in records on any partition.", names,
-                map { Int($0.maxLag) }),
+                known.map { Int($0.maxLag) }),
             MetricFamily(
                 name("max_lag_seconds", "max_lag_seconds"), .gauge,
                 "The group's highest lag in seconds on any partition.", names,
-                map { Double($0.maxLagMs) / 1000 }),
+                known.map { Double($0.maxLagMs) / 1000 }),
             MetricFamily(
-                name("members", "members"), .gauge, "Number of members in the group.", names,
-                map(\.memberCount)),
+                name("members", "members"), .gauge, "Number of members in the group.",
+                known.count == count ? names : groupLabels(label), map(\.memberCount)),
         ]
     }
 

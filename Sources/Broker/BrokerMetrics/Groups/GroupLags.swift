@@ -172,12 +172,16 @@ package final class GroupLags {
         return groups.map { group in
             var lag = GroupLag(group, detail)
             for committed in group.positions {
-                let position = position(of: committed, now) { record in
+                var position = position(of: committed, now) { record in
                     let time =
                         used[record] ?? timestamps[record]
                         ?? logs.localTimestamp(at: Offset(record.offset), in: record.partition)
                     used[record] = time
                     return time
+                }
+                // A partition that no longer exists has no lag.
+                if !position.isKnown, logs.leader(of: committed.partition) == nil {
+                    position.isKnown = true
                 }
                 lag.add(position, detail)
             }
@@ -190,9 +194,11 @@ package final class GroupLags {
     ) -> GroupLag.Position {
         let partition = committed.partition
         var position = GroupLag.Position(partition: partition, offset: committed.offset)
-        guard let timeline = watched[partition]?.timeline, let end = timeline.end,
-            end > committed.offset
-        else { return position }
+        guard let timeline = watched[partition]?.timeline, let end = timeline.end else {
+            position.isKnown = false
+            return position
+        }
+        guard end > committed.offset else { return position }
         position.lag = max(
             0, end.saturatingDifference(committed.offset).saturatingDifference(committed.finished))
         if position.lag == 0 { return position }

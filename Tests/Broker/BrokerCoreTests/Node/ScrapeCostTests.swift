@@ -98,6 +98,23 @@ extension GroupLags {
         #expect(!lags.sample(logs, now: time(90)).hasMore)
     }
 
+    @Test(arguments: [MetricsDetail.full, .summary])
+    func anUnknownLagHasNoSeries(detail: MetricsDetail) {
+        let groups = [group("remote", offset: 4)]
+        func lines(_ name: String) -> [String] {
+            let families = lags.lags(of: groups, in: logs, detail, now: time(0))
+                .families(label: "consumergroup")
+            let bytes = Array(MetricsText(families, .text, .strimzi).joined())
+            return String(decoding: bytes, as: UTF8.self).split(separator: "\n").map(String.init)
+                .filter { $0.hasPrefix("kafka_consumergroup_" + name) }
+        }
+        let remote = watch(groups, at: 0)[0].partitions[0]
+        #expect(lines("lag").isEmpty && lines("max_lag").isEmpty && lines("members").count == 1)
+        #expect(lines("current_offset").count == (detail == .full ? 1 : 0))
+        lags.note(remote: [remote: 10], now: time(0))
+        #expect(lines("lag_sum") == [#"kafka_consumergroup_lag_sum{consumergroup="g"} 6"#])
+    }
+
     @Test(arguments: [(1_000, [1_000]), (1_001, [1_000, 1])])
     func splitsLargeQueries(count: Int, sizes: [Int]) {
         #expect(
