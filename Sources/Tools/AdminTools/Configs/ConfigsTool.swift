@@ -1,3 +1,4 @@
+import KafkaProtocol
 import KafkaText
 import MartletClient
 import ToolSupport
@@ -157,6 +158,16 @@ enum ConfigsTool: Tool {
         _ name: String, _ kind: ConfigResource.Kind, _ cluster: AdminSession
     ) throws -> Bool {
         if name.isEmpty { return true }
+        if kind == .topic {
+            let found = try cluster.call { try await $0.describeTopics([name]) }
+            // A topic that the user may not describe is absent from a listing too.
+            let absences: [KafkaError?] = [
+                .unknownTopicOrPartition, .invalidTopicException, .topicAuthorizationFailed,
+            ]
+            guard case .failure(let error)? = found[name] else { return true }
+            guard absences.contains(error.kafkaError) else { throw error }
+            return false
+        }
         // A group without its own configs still inherits the broker's.
         return try kind == .group || allNames(kind, cluster).contains(name)
     }
