@@ -124,6 +124,7 @@ public final class Server: Sendable {
         var environment = makeSurroundings(files, log)
         let denials = AccessDenials(log)
         environment.audit = try observer(denials, configuration.auditLog, pool, log)
+        environment.auditsGrants = configuration.auditLog != nil
         let stores = try NodeStores(configuration.stores, options, environment)
         if let stores { environment.stores = stores.locations }
         let controller = try NodeStart.start(

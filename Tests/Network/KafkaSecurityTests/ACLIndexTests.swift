@@ -100,6 +100,29 @@ import Testing
         }
     }
 
+    @Test func everyNameWithAGrantedPrefixIsAllowed() throws {
+        var random = SplitMix64(seed: 4)
+        let requester = Requester(Principal(user: "a"), host: "10.0.0.1")
+        var found: Set<String> = []
+        for round in 0..<600 {
+            let (index, all) = randomACLs(round % 30, &random)
+            let acls = all.filter { $0.resource == .topic }
+            let authorizer = Authorizer(Authorizer.Settings(), index: index)
+            let operation = pick([.read, .write, .describe] as [ACLOperation], &random)
+            for name in Self.names {
+                guard let prefix = authorizer.grantedPrefix(operation, .topic, name, by: requester)
+                else { continue }
+                found.insert(prefix)
+                try #require(name.utf8.starts(with: prefix.utf8))
+                for other in Self.names + [prefix + "x"] where other.utf8.starts(with: prefix.utf8)
+                {
+                    try #require(scanAllows(acls, operation, other, requester) == true)
+                }
+            }
+        }
+        #expect(found.isSuperset(of: ["", "a", "ab"]))
+    }
+
     @Test func suspendedSearchesMatchAScan() throws {
         var random = SplitMix64(seed: 3)
         let (index, acls) = randomACLs(600, &random)

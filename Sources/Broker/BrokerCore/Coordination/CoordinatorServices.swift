@@ -29,9 +29,9 @@ protocol CoordinatorServices: RequestServices {
     )
 
     /// Lists the items of all active shards, in slices. `response` receives them in the order of
-    /// their ids, or the error of a shard that is loading or cannot commit.
+    /// their ids, or an error if a shard is loading, cannot commit, or moves meanwhile.
     func list<Machine, Item: Sendable>(
-        _ cells: [Int32: ShardCell<Machine>], _ context: RequestContext,
+        _ kind: KeyPath<CoordinatorCells, [Int32: ShardCell<Machine>]>, _ context: RequestContext,
         id: @escaping @Sendable (Item) -> String,
         page: @escaping (Machine, ClockReading, inout Sweep, inout WorkBudget) -> [Item],
         response: @escaping @Sendable (Result<[Item], KafkaError>, BrokerView) -> any KafkaMessage

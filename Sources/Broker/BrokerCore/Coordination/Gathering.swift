@@ -38,11 +38,12 @@ extension BrokerLoop {
     }
 
     func list<Machine, Item: Sendable>(
-        _ cells: [Int32: ShardCell<Machine>], _ context: RequestContext,
+        _ kind: KeyPath<CoordinatorCells, [Int32: ShardCell<Machine>]>, _ context: RequestContext,
         id: @escaping @Sendable (Item) -> String,
         page: @escaping (Machine, ClockReading, inout Sweep, inout WorkBudget) -> [Item],
         response: @escaping @Sendable (Result<[Item], KafkaError>, BrokerView) -> any KafkaMessage
     ) {
+        let cells = view.coordinators[keyPath: kind].filter { $0.value.state != .inactive }
         var rest = cells.sorted { $0.key < $1.key }.map(\.value)[...]
         var sweep = Sweep()
         weak var swept: Machine?
@@ -53,6 +54,10 @@ extension BrokerLoop {
         let finish = { [unowned self] in
             pending -= 1
             guard pending == 0 else { return }
+            // A shard's previous broker may have responded without it.
+            for (number, cell) in view.coordinators[keyPath: kind] where cells[number] == nil {
+                if cell.state != .inactive { failure = failure ?? .coordinatorLoadInProgress }
+            }
             respond(to: context, work: pages.reduce(0) { $0 + $1.count }) {
                 [pages, failure] view, _ in
                 if let failure { return response(.failure(failure), view) }
@@ -73,8 +78,8 @@ extension BrokerLoop {
                 } then: { result, _ in
                     switch result {
                     case .success(let page): pages.append(page)
-                    // The broker that leads the partition now lists its items.
-                    case .failure(.notCoordinator): break
+                    // The shard's next broker may have responded already. The client retries.
+                    case .failure(.notCoordinator): failure = failure ?? .coordinatorLoadInProgress
                     case .failure(let error): failure = failure ?? error
                     }
                     finish()
@@ -86,8 +91,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Removes the state of deleted topics from shards. One that is loading keeps it until it
-    /// expires.
+    /// Removes the state of deleted topics from shards. One that is loading catches up afterwards.
     func remove<Machine>(
         _ topics: [TopicRemoval.Topic], from cells: [Int32: ShardCell<Machine>], now: ClockReading,
         _ advance: @escaping (inout TopicRemoval, Machine, inout WorkBudget) -> Void

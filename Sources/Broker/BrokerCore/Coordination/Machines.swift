@@ -24,6 +24,13 @@ extension GroupMachine: HostedMachine {
     func adopt(_ view: BrokerView) {
         if view.hasNewerGroupEnvironment(than: environment) { environment = view.groupEnvironment }
     }
+
+    static func catchUp(_ cell: ShardCell<GroupMachine>, on loop: BrokerLoop, now: ClockReading) {
+        guard let topics = cell.read({ $0.deletedTopicsWithOffsets() }), !topics.isEmpty else {
+            return
+        }
+        loop.remove(topics, from: [0: cell], now: now) { $0.advance(in: $1, &$2) }
+    }
 }
 
 extension BrokerView {

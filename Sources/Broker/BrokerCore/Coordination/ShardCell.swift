@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
@@ -15,6 +16,15 @@ protocol HostedMachine: CoordinatorMachine {
     /// Executes a command of the machine in `cell`, on the loop that has just run the machine.
     static func perform(
         _ command: Command, of cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading)
+
+    /// Catches up on the metadata changes that the machine in `cell` missed while it was not
+    /// active. The loop's view has every topic that the shard's previous leaders knew, or its
+    /// deletion.
+    static func catchUp(_ cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading)
+}
+
+extension HostedMachine {
+    static func catchUp(_ cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading) {}
 }
 
 /// The group, transaction or share coordinator for one partition of its internal topic (a shard),
@@ -185,5 +195,10 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
                 epoch, machine, &outcome.log, now: now)
         }
         deliver(outcome, on: loop, now)
+        // A view from before the election could lack a topic that exists.
+        let isCurrent = loop.view.partition(ReplicaKey(partition))?.leaderEpoch == epoch.rawValue
+        if isCurrent, state == .active(epoch) {
+            Machine.catchUp(self, on: loop, now: now)
+        }
     }
 }

@@ -24,6 +24,25 @@ extension RequestServices {
         respond(build(view) { allows($0, $1, $2, context, auditsDenial: $3) }, to: context)
     }
 
+    /// Calls `body` for each item, in slices, and then `then`.
+    ///
+    /// - Parameter cost: the units of `WorkBudget` that `body` takes.
+    func visit<Items: Collection>(
+        _ items: Items, cost: Int, now: ClockReading,
+        _ body: @escaping (Items.Element, ClockReading) -> Void,
+        then: @escaping (ClockReading) -> Void = { _ in }
+    ) {
+        var rest = items[...]
+        inSlices(now: now) { budget, now in
+            while !budget.isSpent, let item = rest.popFirst() {
+                budget.spend(cost)
+                body(item, now)
+            }
+            if rest.isEmpty { then(now) }
+            return rest.isEmpty
+        }
+    }
+
     /// Starts work for each item, in slices, and passes all results to `then` in the order of the
     /// items. `start` must call its callback exactly once.
     ///
@@ -36,17 +55,12 @@ extension RequestServices {
         guard !items.isEmpty else { return then([], now) }
         var values = [Value?](repeating: nil, count: items.count)
         var missing = items.count
-        var rest = items.indices
-        inSlices(now: now) { budget, now in
-            while !budget.isSpent, let index = rest.popFirst() {
-                budget.spend(cost)
-                start(items[index], now) { value, now in
-                    values[index] = .some(value)
-                    missing -= 1
-                    if missing == 0 { then(values.compactMap { $0 }, now) }
-                }
+        visit(items.indices, cost: cost, now: now) { index, now in
+            start(items[index], now) { value, now in
+                values[index] = .some(value)
+                missing -= 1
+                if missing == 0 { then(values.compactMap { $0 }, now) }
             }
-            return rest.isEmpty
         }
     }
 }

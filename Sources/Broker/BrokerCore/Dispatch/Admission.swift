@@ -26,7 +26,10 @@ extension BrokerLoop {
             var (api, context, bodyStart) = try admit(frame.bytes, client, now)
             if rejectUnknownVersion(context) || rejectIfOutdated(context) { return }
             joinedWrites.isFollowed = isFollowed && api.key == .produce
-            if view.clientQuotas != nil { context.throttleMs = startCharging(context) }
+            // Before its login, a client has no user whose quota could apply.
+            if view.clientQuotas != nil, client.login.map({ $0.session != nil }) ?? true {
+                context.throttleMs = startCharging(context)
+            }
             try api.handle(self, &frame, bodyStart, context)
         } catch {
             close(connection, error.reason)

@@ -18,7 +18,7 @@ extension BrokerView {
     ) -> Bool {
         guard let authorizer else { return true }
         let isAllowed = authorizer.allows(operation, resource, name, by: context.requester)
-        if isAllowed || auditsDenial {
+        if isAllowed ? auditsGrants : auditsDenial {
             audit?(
                 AuditEvent(
                     requester: context.requester, listener: context.listener,
@@ -37,9 +37,35 @@ extension BrokerView {
 }
 
 extension BrokerView {
-    /// Returns the requester's authorization check, for use by the controller.
+    /// Returns the requester's authorization check for the many resources of one request. Only one
+    /// thread may use it at a time.
     func access(of context: RequestContext) -> AccessCheck {
-        { self.allows($0, $1, $2, context, auditsDenial: $3) }
+        guard authorizer != nil else { return { _, _, _, _ in true } }
+        let access = RequestAccess(view: self, context: context)
+        return { access.allows($0, $1, $2, auditsDenial: $3) }
+    }
+}
+
+/// The authorization of one request, which remembers the prefixes that it was granted.
+private final class RequestAccess: @unchecked Sendable {
+    // Sendable: one thread uses it at a time.
+    private let view: BrokerView
+    private let context: RequestContext
+    private var prefixes = PrefixGrants()
+
+    init(view: BrokerView, context: RequestContext) {
+        self.view = view
+        self.context = context
+    }
+
+    func allows(
+        _ operation: ACLOperation, _ resource: ACLResource, _ name: String, auditsDenial: Bool
+    ) -> Bool {
+        let grant = Grant(operation: operation, resource: resource, name: UTF8Key(name))
+        if prefixes.covers(grant) { return true }
+        let isAllowed = view.allows(operation, resource, name, context, auditsDenial: auditsDenial)
+        if isAllowed { prefixes.learn(from: grant, of: context.requester, in: view) }
+        return isAllowed
     }
 }
 
@@ -57,8 +83,10 @@ extension BrokerLoop {
         let grant = Grant(operation: operation, resource: resource, name: UTF8Key(name))
         if client?.grants.contains(grant, of: authorizer) == true { return true }
         let isAllowed = view.allows(operation, resource, name, context, auditsDenial: auditsDenial)
-        if isAllowed { client?.grants.insert(grant) }
-        return isAllowed
+        guard isAllowed else { return false }
+        client?.grants.insert(grant)
+        client?.grants.prefixes.learn(from: grant, of: context.requester, in: view)
+        return true
     }
 
     /// Returns the error for a request that lacks a required cluster permission, or `nil` if it is
@@ -125,43 +153,6 @@ struct FoundTopic: Sendable {
 
 extension FoundTopic {
     init(cells: TopicCells?) { self.init(partitions: cells?.partitions ?? []) }
-}
-
-/// A permission that was granted to a caller.
-struct Grant: Hashable {
-    let operation: ACLOperation
-    let resource: ACLResource
-    let name: UTF8Key
-}
-
-/// A cache of the permissions that the current ACLs have granted to a connection's client.
-struct Grants {
-    private var authorizer: Authorizer?
-    private var known: Set<Grant> = []
-    /// The most recent hit; clients usually repeat the same operation.
-    private var last: Grant?
-    /// The cache is cleared when it reaches this size.
-    static let limit = 4096
-
-    /// Returns whether `authorizer` has granted the permission. Discards grants from an earlier
-    /// authorizer.
-    mutating func contains(_ grant: Grant, of authorizer: Authorizer) -> Bool {
-        if self.authorizer === authorizer {
-            if grant == last { return true }
-            guard known.contains(grant) else { return false }
-            last = grant
-            return true
-        }
-        self.authorizer = authorizer
-        known = []
-        last = nil
-        return false
-    }
-
-    mutating func insert(_ grant: Grant) {
-        if known.count >= Self.limit { known = [] }
-        known.insert(grant)
-    }
 }
 
 /// One authorization decision, for the audit log.

@@ -4,13 +4,18 @@ import KafkaSecurity
 /// A client's authorized operations on a resource, as the bit field of KIP-430: bit n represents
 /// the ACL operation with code n.
 extension BrokerView {
-    /// Returns the operations that the requester may perform on a resource.
+    /// Returns the operations that the requester may perform on a resource. It audits nothing.
+    ///
+    /// - Parameter permits: the request's check, which may have cached the decisions.
     func operations(
-        on resource: ACLResource, _ name: String, _ context: RequestContext
+        on resource: ACLResource, _ name: String, _ context: RequestContext,
+        _ permits: RequestServices.Permits
     ) -> Int32 {
         resource.operations.reduce(0) { bits, operation in
             let isAllowed =
-                authorizer?.allows(operation, resource, name, by: context.requester) ?? true
+                auditsGrants
+                ? authorizer?.allows(operation, resource, name, by: context.requester) ?? true
+                : permits(operation, resource, name, false)
             return isAllowed ? bits | 1 << operation.rawValue : bits
         }
     }
@@ -19,7 +24,7 @@ extension BrokerView {
     /// the cluster.
     func clusterOperations(_ context: RequestContext) -> Int32 {
         guard allows(.describe, context) else { return 0 }
-        return operations(on: .cluster, ACLResource.clusterName, context)
+        return operations(on: .cluster, ACLResource.clusterName, context, access(of: context))
     }
 }
 
@@ -32,11 +37,13 @@ extension MetadataResponse {
             clusterAuthorizedOperations = view.clusterOperations(context)
         }
         guard request.includeTopicAuthorizedOperations else { return }
+        let permits = view.access(of: context)
         for index in topics.indices {
             guard let name = topics[index].name,
                 topics[index].errorCode != KafkaError.topicAuthorizationFailed.rawValue
             else { continue }
-            topics[index].topicAuthorizedOperations = view.operations(on: .topic, name, context)
+            topics[index].topicAuthorizedOperations = view.operations(
+                on: .topic, name, context, permits)
         }
     }
 }

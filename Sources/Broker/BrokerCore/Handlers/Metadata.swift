@@ -69,11 +69,11 @@ private struct MetadataHandler {
             version: version)
         // With an audit log, authorize on the event loop, which audits each grant only once for a
         // connection, unless there are more topics than it remembers.
-        if isLarge, view.audit == nil || view.image.topics.count > Grants.limit {
+        if isLarge, !view.auditsGrants || view.image.topics.count > Grants.limit {
             return loop.inBackground(context) { _ in
+                let permits = view.access(of: context)
                 let outline = cluster.outline(of: request, version: version) {
-                    !rejected.contains($0)
-                        && view.allows(.describe, .topic, $0, context, auditsDenial: auditsDenial)
+                    !rejected.contains($0) && permits(.describe, .topic, $0, auditsDenial)
                 }
                 return view.response(outline, to: request, context)
             }

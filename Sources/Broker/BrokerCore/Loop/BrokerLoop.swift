@@ -306,7 +306,7 @@ public final class BrokerLoop {
         let ticket = suspend(context)
         inBackground({ EncodedResponse(work(&$0), to: context) }) { [unowned self] encoded, _ in
             guard let context = delayed.remove(ticket)?.context else { return }
-            for code in encoded.errorCodes { meter.failed(context.times.kind, error: code) }
+            count(errors: encoded.errorCodes, to: context)
             finish(context) { () throws(WireError) in try encoded.response.get() }
         }
     }

@@ -52,6 +52,8 @@ public final class BrokerView: Sendable {
     let authorizer: Authorizer?
     /// Receives authorization decisions if auditing is enabled. May be called from any thread.
     let audit: (@Sendable (AuditEvent) -> Void)?
+    /// Whether `audit` receives each resource on which an operation is allowed.
+    let auditsGrants: Bool
     /// The clients' quota usage; `nil` if no quotas are configured.
     let clientQuotas: ClientQuotas?
     /// The coordinator shards of this node.
@@ -92,7 +94,7 @@ public final class BrokerView: Sendable {
         damage: DamageReports? = nil, expiryClock: ExpiryClock? = nil,
         scrub: ScrubProgress? = nil, clientQuotas: ClientQuotas? = nil,
         authorizer: Authorizer? = nil,
-        audit: (@Sendable (AuditEvent) -> Void)? = nil,
+        audit: (@Sendable (AuditEvent) -> Void)? = nil, auditsGrants: Bool = true,
         coordinators: CoordinatorCells = CoordinatorCells(),
         shares: ShareRegistry? = nil, resuming: [TopicPartition: PartitionCell] = [:],
         reducing: [TopicPartition: PartitionCell] = [:],
@@ -124,6 +126,7 @@ public final class BrokerView: Sendable {
         self.scrub = scrub
         self.authorizer = authorizer
         self.audit = audit
+        self.auditsGrants = auditsGrants && audit != nil
         self.clientQuotas = controller.image.quotas.isEmpty ? nil : clientQuotas
         self.coordinators = coordinators
         self.shares = shares
@@ -201,6 +204,11 @@ public final class BrokerView: Sendable {
 
     /// All replicas of this node, ordered by topic and partition.
     var allCells: [PartitionCell] { topicsByName.flatMap { $0.partitions.compactMap { $0 } } }
+
+    /// All replicas of this node, ordered by topic id, which is much cheaper than by name.
+    var allCellsByID: [PartitionCell] {
+        byID.keys.sorted().flatMap { byID[$0]?.partitions ?? [] }.compactMap { $0 }
+    }
 }
 
 /// The node settings that handlers need, as of one published view.

@@ -13,8 +13,13 @@ extension BrokerLoop {
         guard context.apiKey != .produce, context.apiKey != .fetch,
             let response = message as? any ErrorCodeResponse
         else { return }
+        count(errors: response.errorCodes, to: context)
+    }
+
+    /// Counts the error codes of a response, and logs the limit that one of them reports.
+    func count(errors codes: some Sequence<Int16>, to context: RequestContext) {
         var limit: ConfigKey<Int64>?
-        for code in response.errorCodes where code != 0 {
+        for code in codes where code != 0 {
             meter.failed(context.times.kind, error: code)
             limit = limit ?? Self.limit(behind: KafkaError(rawValue: code), context.apiKey)
         }

@@ -115,6 +115,8 @@ public struct NodeEnvironment: Sendable {
     public let logLevels: LogLevels
     /// Receives authorization decisions. May be called from any thread.
     public var audit: (@Sendable (AuditEvent) -> Void)?
+    /// Whether `audit` needs the allowed operations too, and not only the denied ones.
+    package var auditsGrants = true
     /// The node's remote stores.
     package var stores = RemoteStores()
     /// Where this controller runs, by which the store recognizes a copy of its files.

@@ -1,6 +1,7 @@
 import BrokerMetrics
 import ClusterController
 import ClusterPeers
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
@@ -32,6 +33,8 @@ final class ReplicaFetcher: Resumable {
     private var changed = ReplicaKeyList()
     /// The number of in-flight requests.
     private var outstanding = 0
+    /// The responses that are not yet processed. No request is sent meanwhile.
+    private var received: [ReceivedFetch] = []
     /// A counter that gives each Fetch request its sequence number.
     private var requests = 0
     /// Partitions whose records are not on disk, and the ticket that is woken when they are.
@@ -211,7 +214,7 @@ final class ReplicaFetcher: Resumable {
         guard unsynced.keys.allSatisfy({ watchdog.isSlow(partitions[$0]?.cell) }) else {
             return watchdog.arm(for: self, on: loop)
         }
-        guard !backoff.isActive, !partitions.isEmpty,
+        guard !backoff.isActive, !partitions.isEmpty, received.isEmpty,
             outstanding == 0 || outstanding == 1 && !session.isFull && hasNews
         else { return }
         guard let endpoint = loop.view.endpoint(of: id.leader) else {
@@ -292,13 +295,9 @@ final class ReplicaFetcher: Resumable {
         outstanding -= 1
         guard loop.fetchers.isCurrent(self) else { return }
         guard generation == session.generation else { return step(on: loop) }
-        let body: [UInt8]
         let response: FetchResponse
         switch outcome.decoded(FetchResponse.self) {
-        case .success(let decoded):
-            guard case .answered(_, let bytes) = outcome else { return }
-            response = decoded
-            body = bytes
+        case .success(let decoded): response = decoded
         case .failure(let failure):
             let wasRefused = if case .refused = failure { true } else { false }
             return backOff(failure.description, wasRefused: wasRefused, now, on: loop)
@@ -320,20 +319,29 @@ final class ReplicaFetcher: Resumable {
             loop.emit(.report(.replication(.fetchResumed(leader: id.leader.rawValue))))
         }
         session.accepted(response.sessionID)
-        // Bytes have no padding.
-        let bytes = unsafe body.span.bytes
-        for topic in response.responses {
-            for data in topic.partitions {
-                let key = ReplicaKey(topicID: topic.topicID, partition: data.partitionIndex)
-                // Skip the partition if its fetch offset has changed since this request was sent,
-                // for example after a truncation.
-                guard let requested = partitions[key]?.fetchedBy, requested <= request else {
-                    continue
-                }
-                handlePartition(data, bytes, for: key, now: now, on: loop)
+        guard case .answered(_, let body) = outcome else { return }
+        received.append(ReceivedFetch(response, body: body, to: request))
+        guard received.count == 1 else { return }
+        loop.inSlices(now: now) { [weak self, unowned loop] budget, now in
+            self?.process(&budget, now: now, on: loop) ?? true
+        }
+    }
+
+    /// Processes the received partitions in order. Returns whether none is left.
+    private func process(_ budget: inout WorkBudget, now: ClockReading, on loop: BrokerLoop) -> Bool
+    {
+        while let body = received.first?.body {
+            while let (key, data) = received[0].next(&budget) {
+                // The fetch offset may have changed since the request, as after a truncation.
+                guard partitions[key]?.fetchedBy ?? .max <= received[0].request else { continue }
+                // Bytes have no padding.
+                handlePartition(data, unsafe body.span.bytes, for: key, now: now, on: loop)
             }
+            guard received[0].isFinished else { return false }
+            received.removeFirst()
         }
         step(on: loop)
+        return true
     }
 
     private func reportMissingListener(on loop: BrokerLoop) {

@@ -3,6 +3,7 @@ import ClusterController
 import KafkaConfig
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// Gives a reason to withdraw to each of this broker's replicas that stays far slower than its
 /// peers, until it has stopped being so for a hold period (ADR 72). It runs on the first event
@@ -18,6 +19,10 @@ final class SlowReplicas {
     private static let backlogFactor: Int64 = 5
     /// The rate to which comparisons are limited, so that many replicas do not occupy the loop.
     private static let replicasPerMs = 25
+    /// The units of `WorkBudget` that finding or comparing one replica takes.
+    private static let replicaCost = 2
+
+    private typealias Replica = (cell: PartitionCell, image: PartitionImage)
 
     private enum State {
         case suspected(WithdrawalReason, since: Int64)
@@ -30,6 +35,7 @@ final class SlowReplicas {
     /// The brokers that the replicas were last compared with, and when to compare again.
     private var compared: Set<Int32> = []
     private var nextComparison = Int64.min
+    private var isComparing = false
     private var holdMs = minHoldMs
     private var lastReturn: Int64?
     /// Whether any replica has a reason to withdraw.
@@ -37,8 +43,10 @@ final class SlowReplicas {
 
     /// Measures and compares. Returns whether another check is needed even if no sync runs.
     func check(
-        ended: [String: DelayTotals], agesMs: [String: Int64], on loop: BrokerLoop, now: Int64
+        ended: [String: DelayTotals], agesMs: [String: Int64], on loop: BrokerLoop,
+        at time: ClockReading
     ) -> Bool {
+        let now = time.monotonicMs
         let view = loop.view
         let limit = SlownessLimit(loop.view.controller.brokerConfigs)
         peers.observe(view, limit, now: now)
@@ -57,14 +65,14 @@ final class SlowReplicas {
         var partners = limit.isEnforced ? peers.suspects(limit, now: now) : []
         let isSlow = disks.values.contains(where: \.isSlow)
         let isAffected = isSlow || !states.isEmpty
-        if now >= nextComparison,
+        if now >= nextComparison, !isComparing,
             isAffected || isNamed(view, limit, now: now) || hasSlowFollowers(own, limit)
         {
-            compare(own, limit, on: loop, now: now)
+            startComparison(own, limit, on: loop, at: time)
         }
         if limit.isEnforced, isAffected { partners.formUnion(compared) }
         peers.share(own, with: partners, on: loop, now: now)
-        return isRequested || isSlow || !states.isEmpty || !partners.isEmpty
+        return isRequested || isSlow || !states.isEmpty || !partners.isEmpty || isComparing
     }
 
     private func report(_ view: BrokerView, now: Int64) -> DelayReport {
@@ -85,34 +93,48 @@ final class SlowReplicas {
         own.brokerMs.values.count { $0 >= limit.ms } > 1
     }
 
-    /// Updates the state of each replica.
-    private func compare(
-        _ own: DelayReport, _ limit: SlownessLimit, on loop: BrokerLoop, now: Int64
+    /// Finds the replicas and updates the state of each, in slices.
+    private func startComparison(
+        _ own: DelayReport, _ limit: SlownessLimit, on loop: BrokerLoop, at time: ClockReading
     ) {
         let view = loop.view
-        let node = loop.view.settings.nodeID.rawValue
-        let replicas = view.allCells.compactMap { cell in
-            view.partition(ReplicaKey(cell)).map { (cell: cell, image: $0) }
+        let node = view.settings.nodeID.rawValue
+        var replicas: [Replica] = []
+        var hasBacklog = false
+        isComparing = true
+        loop.visit(view.allCellsByID, cost: Self.replicaCost, now: time) { cell, _ in
+            guard let image = view.partition(ReplicaKey(cell)) else { return }
+            replicas.append((cell, image))
+            hasBacklog = hasBacklog || !image.isr.contains(node) && !image.isWithdrawn(node)
+        } then: { [unowned loop] _ in
+            self.compare(replicas, own, limit, hasBacklog: hasBacklog, on: loop, at: time)
         }
+    }
+
+    private func compare(
+        _ replicas: [Replica], _ own: DelayReport, _ limit: SlownessLimit, hasBacklog: Bool,
+        on loop: BrokerLoop, at time: ClockReading
+    ) {
+        let view = loop.view
+        let node = view.settings.nodeID.rawValue
+        let now = time.monotonicMs
         nextComparison = now + Int64(replicas.count / Self.replicasPerMs)
-        let hasBacklog = replicas.contains {
-            !$0.image.isr.contains(node) && !$0.image.isWithdrawn(node)
-        }
         let strict = DelayComparison(
             node: node, own: own, reports: peers.reports(now: now),
             slowMs: limit.ms * (hasBacklog ? Self.backlogFactor : 1), factor: DelayTrend.factor)
         let lenient = DelayComparison(
             node: node, own: own, reports: strict.reports, slowMs: limit.ms / 2,
             factor: DelayTrend.factor / 2)
-        var known = exchange(&states, with: [:])
+        var known = states
         var lagging: Set<String> = []
         let wasWithdrawing = exchange(&isWithdrawing, with: false)
-        compared = []
-        for (cell, image) in replicas {
+        var partners: Set<Int32> = []
+        loop.visit(replicas, cost: Self.replicaCost, now: time) { [self, unowned loop] replica, _ in
+            let (cell, image) = replica
             let key = ReplicaKey(cell)
             let isr = image.isr
             let before = known.removeValue(forKey: key)
-            for id in isr where id != node { compared.insert(id) }
+            for id in isr where id != node { partners.insert(id) }
             let diskMs =
                 view.settings.durability == .flushed ? disks[cell.logDirectory]?.medianMs : 0
             var verdict = DelayComparison.Verdict.inconclusive
@@ -122,18 +144,22 @@ final class SlowReplicas {
                 verdict = strict.verdict(leader: image.leader, isr: isr, diskMs: diskMs ?? 0)
             }
             states[key] = advance(before, verdict, of: key, on: loop, now: now)
-            guard case .withdrawing(let reason, _)? = states[key] else { continue }
+            guard case .withdrawing(let reason, _)? = states[key] else { return }
             if reason == .diskSlow { lagging.insert(cell.logDirectory) }
             if !exchange(&isWithdrawing, with: true), !wasWithdrawing {
                 startIncident(verdict, on: loop, now: now)
             }
+        } then: { [self, unowned loop] _ in
+            // These replicas have left the broker.
+            for (key, state) in known {
+                states[key] = nil
+                if case .withdrawing(let reason, _) = state { set(reason, false, key, on: loop) }
+            }
+            if wasWithdrawing, !isWithdrawing { lastReturn = now }
+            view.syncs.laggingDirectories = lagging
+            compared = partners
+            isComparing = false
         }
-        // These replicas have left the broker.
-        for case (let key, .withdrawing(let reason, _)) in known {
-            set(reason, false, key, on: loop)
-        }
-        if wasWithdrawing, !isWithdrawing { lastReturn = now }
-        view.syncs.laggingDirectories = lagging
     }
 
     private func advance(

@@ -84,7 +84,7 @@ final class WithdrawalDriver: Resumable {
         let slow = Set(detectors.filter { $0.value.isSlow(now: now.monotonicMs) }.keys)
         syncs.slowDirectories = slow
         let isComparing = slowReplicas.check(
-            ended: ended ?? [:], agesMs: ages, on: loop, now: now.monotonicMs)
+            ended: ended ?? [:], agesMs: ages, on: loop, at: now)
         return ended != nil || !slow.isEmpty || isComparing
     }
 

@@ -109,18 +109,7 @@ extension MetadataImage {
             return DescribeAclsResponse(
                 errorCode: error.error.rawValue, errorMessage: error.message)
         }
-        let found = security.aclIndex.matches(of: filter)
-            .sorted {
-                (
-                    UTF8Key($0.principal), UTF8Key($0.host), $0.operation.rawValue,
-                    $0.permission.rawValue
-                )
-                    < (
-                        UTF8Key($1.principal), UTF8Key($1.host), $1.operation.rawValue,
-                        $1.permission.rawValue
-                    )
-            }
-        let byResource = Dictionary(grouping: found) {
+        let byResource = Dictionary(grouping: security.aclIndex.matches(of: filter)) {
             ACLResourcePattern(
                 type: $0.resource.rawValue, name: UTF8Key($0.name), pattern: $0.pattern.rawValue)
         }
@@ -130,8 +119,14 @@ extension MetadataImage {
                 .init(
                     resourceType: resource.type, resourceName: resource.name.string,
                     patternType: resource.pattern,
-                    acls: (byResource[resource] ?? []).map { .init($0) })
+                    acls: (byResource[resource] ?? []).sorted(by: Self.precedes).map { .init($0) })
             })
+    }
+
+    /// The order of one resource's ACLs in a response.
+    private static func precedes(_ a: ACL, _ b: ACL) -> Bool {
+        (UTF8Key(a.principal), UTF8Key(a.host), a.operation.rawValue, a.permission.rawValue)
+            < (UTF8Key(b.principal), UTF8Key(b.host), b.operation.rawValue, b.permission.rawValue)
     }
 }
 

@@ -59,7 +59,7 @@ package final class RestoredPositions {
             for (name, partitions) in committed.sorted(group) {
                 for (partition, commit) in partitions {
                     guard let topic = topics[name], let end = topic.end(of: partition),
-                        commit.topicID == .zero || commit.topicID == topic.id
+                        commit.belongs(to: topic.id)
                     else {
                         records.append(.tombstone(group, name, partition))
                         continue

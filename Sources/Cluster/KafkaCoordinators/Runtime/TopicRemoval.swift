@@ -48,3 +48,15 @@ public struct TopicRemoval: Sendable {
         }
     }
 }
+
+extension GroupMachine {
+    /// Returns the topics that have committed or pending offsets but no longer exist, sorted by id.
+    package func deletedTopicsWithOffsets() -> [TopicRemoval.Topic] {
+        var names: [KafkaUUID: String] = [:]
+        for commits in [offsets.committed] + offsets.pending.values {
+            commits.forEachValue { names[$1.topicID] = $0 }
+        }
+        return names.filter { $0.key != .zero && environment.metadata.topicName(of: $0.key) == nil }
+            .sorted { $0.key < $1.key }.map { (name: $0.value, id: $0.key) }
+    }
+}

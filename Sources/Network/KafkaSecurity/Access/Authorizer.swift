@@ -46,6 +46,16 @@ public final class Authorizer: Sendable {
         return check.allows(operation, resource, name) ?? settings.allowsWithoutRules
     }
 
+    /// Returns a prefix of `name` such that `requester` may perform an operation on every resource
+    /// whose name has it. Returns `nil` if there is none, or if a deny ACL might make exceptions.
+    package func grantedPrefix(
+        _ operation: ACLOperation, _ resource: ACLResource, _ name: String, by requester: Requester
+    ) -> String? {
+        if settings.superUsers.contains(requester.principal) { return "" }
+        var check = AccessLookup(index: index, requester: requester)
+        return check.grantedPrefix(operation, resource, name)
+    }
+
     /// Returns whether `requester` may perform an operation on at least one resource of a type,
     /// whether or not that resource exists.
     public func allowsAny(
@@ -85,6 +95,29 @@ struct AccessLookup {
             if isDenied { return false }
         }
         return isAllowed
+    }
+
+    /// See `Authorizer.grantedPrefix`.
+    mutating func grantedPrefix(_ operation: ACLOperation, _ resource: ACLResource, _ name: String)
+        -> String?
+    {
+        var prefix: String?
+        let wildcard = ACLIndex.Pattern(resource, .literal, ACL.wildcard)
+        let isGranted = ([wildcard] + index.prefixes(of: name, resource)).contains { pattern in
+            hasACL(of: pattern) { acl in
+                prefix = acl.pattern == .prefixed ? acl.name : ""
+                let isNamed = acl.operation == .all || acl.operation == operation
+                return acl.permission == .allow && (isNamed || acl.operation.implies(operation))
+            }
+        }
+        guard isGranted else { return nil }
+        for principal in requester.aclPrincipals {
+            for denied in [operation, .all] {
+                let range = ACLIndex.range(of: principal, resource, .deny, denied)
+                if index.first(in: range, where: { _ in true }) != nil { return nil }
+            }
+        }
+        return prefix
     }
 
     /// Returns whether the ACLs allow an operation on at least one resource of a type.

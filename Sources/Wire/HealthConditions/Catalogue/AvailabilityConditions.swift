@@ -78,10 +78,10 @@ extension Condition {
             "a broker that accepts connections but does not serve them, as without file "
                 + "descriptors",
             effect: "new clients cannot reach the partitions that it leads",
-            remedy: "search the broker's log for 'file descriptors' and 'rejected a "
-                + "connection', then stop the client that leaks connections or raise the named "
-                + "limit; if it logs neither, check whether another program or a proxy has that "
-                + "address",
+            remedy: "search the broker's log for 'file descriptors', 'rejected a connection' and "
+                + "'max.connections', then stop the client that leaks connections or raise the "
+                + "named limit; if it logs none of them, check whether another program or a proxy "
+                + "has that address",
             manual: "operations/stalls.md#no-file-descriptors", .advice),
         Condition(
             "no-leader", .critical, "a partition without a leader",

@@ -13,9 +13,11 @@ import Testing
     /// Returns a node whose groups `names` have each committed an offset in the topic `words`.
     private func node() throws -> TestNode {
         let node = try GroupNodeTests.node()
+        let topicID = try #require(node.view.topic(named: "words")).id
         for (name, shard) in Self.names.map({ ($0, node.view.groupShard(of: $0)) }) {
             let key = OffsetCommitKey(group: name, topic: "words", partition: 0)
-            let value = OffsetCommitValue(offset: 7, commitTimestamp: node.clock.now.wallMs)
+            let value = OffsetCommitValue(
+                offset: 7, commitTimestamp: node.clock.now.wallMs, topicID: topicID)
             _ = shard?.run(on: node.loops[0], now: node.clock.now) { machine, _ in
                 machine.write([.offsetCommit(key, value)])
             }
@@ -90,6 +92,47 @@ import Testing
             OffsetFetchRequest(groups: Self.names.map { .init(groupID: $0, topics: nil) }))
         #expect(
             fetched.groups.count == Self.names.count && fetched.groups.allSatisfy(\.topics.isEmpty))
+    }
+
+    @Test(arguments: [false, true])
+    func aRemovalThatARestartInterruptsIsFinished(isRecreated: Bool) throws {
+        var node = try node()
+        try node.connect().createTopic("kept")
+        let kept = OffsetCommitRequest(
+            groupID: "g-9", generationIDOrMemberEpoch: -1,
+            topics: [
+                .init(name: "kept", partitions: [.init(partitionIndex: 0, committedOffset: 3)])
+            ])
+        _ = try node.connect().call(kept, version: 9)
+        func topics() -> [String] {
+            node.view.coordinators.groups.values
+                .flatMap { $0.read { $0.metricsSnapshot() }?.measures() ?? [] }
+                .flatMap(\.positions).map(\.partition.topic)
+        }
+        node.holdsSlices = true
+        _ = try node.connect().call(DeleteTopicsRequest(topics: [.init(name: "words")]))
+        if isRecreated { try node.connect().createTopic("words") }
+        #expect(topics().contains("words"))
+        node = try node.restarted()
+        node.runTimers()
+        #expect(topics() == ["kept"])
+    }
+
+    @Test func aListingOmitsAShardThatLeftBeforeIt() throws {
+        let node = try node()
+        let left = try #require(node.view.coordinators.groups.max { $0.key < $1.key }).value
+        _ = left.deactivate()
+        let (response, slices) = try sliced(ListGroupsRequest(), on: node)
+        let kept = Self.names.filter { node.view.groupShard(of: $0) !== left }
+        #expect(slices > 0 && response.errorCode == 0 && response.groups.count == kept.count)
+    }
+
+    @Test func aListingFailsIfAShardLeavesBetweenItsSlices() throws {
+        let node = try node()
+        let (response, _) = try sliced(ListGroupsRequest(), on: node) {
+            for shard in node.view.coordinators.groups.values { _ = shard.deactivate() }
+        }
+        #expect(response.errorCode == KafkaError.coordinatorLoadInProgress.rawValue)
     }
 
     @Test func aProduceToManyPartitionsTakesSlicesAndKeepsItsOrder() throws {

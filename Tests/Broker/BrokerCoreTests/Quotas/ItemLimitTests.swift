@@ -56,8 +56,11 @@ import Testing
         #expect(node.view.count(of: .producerIDs) == 0)
         try produce(as: 4, partition: 1, node.connect())
         #expect(node.view.count(of: .producerIDs) == 1)
-        _ = try node.connect().call(DeleteTopicsRequest(topics: [.init(name: "words")]))
-        #expect(node.view.count(of: .producerIDs) == 0)
+        // Something may still refer to a deleted log.
+        try withExtendedLifetime(node.view) {
+            _ = try node.connect().call(DeleteTopicsRequest(topics: [.init(name: "words")]))
+            #expect(node.view.count(of: .producerIDs) == 0)
+        }
     }
 
     @Test func onlyNewProducersAreRejected() throws {

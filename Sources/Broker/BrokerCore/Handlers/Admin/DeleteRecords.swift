@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaText
@@ -89,6 +90,8 @@ private struct DeleteRecordsHandler {
 /// they fetch.
 private final class DeletedRecords {
     private var response: DeleteRecordsResponse
+    /// The positions in `response` of the partitions that are not confirmed yet.
+    private var pending: [(topic: Int, partition: Int)]
     private let ticket: WaitTicket
     private let deadline: Int64
     /// The interval at which the followers' progress is checked, in ms.
@@ -96,6 +99,9 @@ private final class DeletedRecords {
 
     init(_ response: DeleteRecordsResponse, ticket: WaitTicket, deadline: Int64) {
         self.response = response
+        pending = response.topics.enumerated().flatMap { index, topic in
+            topic.partitions.indices.map { (topic: index, partition: $0) }
+        }
         self.ticket = ticket
         self.deadline = deadline
     }
@@ -103,17 +109,17 @@ private final class DeletedRecords {
     func check(on loop: any RequestServices, now: ClockReading) {
         guard loop.isSuspended(ticket) else { return }
         let isLate = now.monotonicNs >= deadline
-        var isDone = true
-        for topic in response.topics.indices {
-            let cells = loop.view.topic(named: response.topics[topic].name)
-            for index in response.topics[topic].partitions.indices {
-                let isPresent = hasArrived(
-                    &response.topics[topic].partitions[index], cells, loop.view, isLate: isLate)
-                isDone = isDone && isPresent
-            }
+        loop.visit(exchange(&pending, with: []), cost: WorkBudget.operation, now: now) {
+            [self, unowned loop] place, _ in
+            let cells = loop.view.topic(named: response.topics[place.topic].name)
+            let isPresent = hasArrived(
+                &response.topics[place.topic].partitions[place.partition], cells, loop.view,
+                isLate: isLate)
+            if !isPresent { pending.append(place) }
+        } then: { [self, unowned loop] now in
+            if pending.isEmpty { return loop.completed(ticket, message: response, now: now) }
+            loop.after(Self.pauseMs, now: now) { [self] loop, now in check(on: loop, now: now) }
         }
-        if isDone { return loop.completed(ticket, message: response, now: now) }
-        loop.after(Self.pauseMs, now: now) { [self] loop, now in check(on: loop, now: now) }
     }
 
     private func hasArrived(

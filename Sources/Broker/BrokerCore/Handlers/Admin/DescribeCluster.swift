@@ -66,7 +66,7 @@ private struct DescribeClusterHandler {
                     response.topics[index].errorCode != KafkaError.topicAuthorizationFailed.rawValue
                 else { continue }
                 response.topics[index].topicAuthorizedOperations = view.operations(
-                    on: .topic, name, context)
+                    on: .topic, name, context, permits)
             }
             return response
         }

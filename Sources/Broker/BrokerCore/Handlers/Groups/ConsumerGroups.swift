@@ -62,10 +62,11 @@ extension ConsumerGroupDescribeResponse.DescribedGroup: GroupDescribeResult {
 
 extension GroupClient {
     init(_ context: RequestContext, _ view: BrokerView) {
+        let permits = view.access(of: context)
         self.init(
             clientID: context.clientID ?? "", host: "/\(context.clientAddress)",
             apiVersion: context.apiVersion,
-            mayDescribe: { view.allows(.describe, .topic, $0, context, auditsDenial: false) },
+            mayDescribe: { permits(.describe, .topic, $0, false) },
             mayCreate: {
                 view.allows(
                     .create, .cluster, ACLResource.clusterName, context, auditsDenial: false)

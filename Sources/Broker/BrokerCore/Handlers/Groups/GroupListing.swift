@@ -26,18 +26,17 @@ private struct GroupAdminHandler {
     func listGroups(_ request: ListGroupsRequest, _ context: RequestContext) {
         let seesAll = loop.allows(
             .describe, .cluster, ACLResource.clusterName, context, auditsDenial: false)
-        loop.list(loop.view.coordinators.groups, context, id: \.groupID) {
+        loop.list(\.groups, context, id: \.groupID) {
             machine, _, sweep, budget in
             machine.listGroups(request, &sweep, &budget)
         } response: { (listed: Result<[ListGroupsResponse.ListedGroup], _>, view) in
-            switch listed {
+            let permits = view.access(of: context)
+            return switch listed {
             case .failure(let error): ListGroupsResponse(errorCode: error.rawValue)
             case .success(let groups):
                 ListGroupsResponse(
                     groups: groups.filter {
-                        seesAll
-                            || view.allows(
-                                .describe, .group, $0.groupID, context, auditsDenial: false)
+                        seesAll || permits(.describe, .group, $0.groupID, false)
                     })
             }
         }
@@ -55,9 +54,10 @@ private struct GroupAdminHandler {
         } merge: { parts, view in
             var groups = parts.flatMap { ($0 as? DescribeGroupsResponse)?.groups ?? [] }
             if includesOperations {
+                let permits = view.access(of: context)
                 for index in groups.indices where groups[index].errorCode == 0 {
                     groups[index].authorizedOperations = view.operations(
-                        on: .group, groups[index].groupID, context)
+                        on: .group, groups[index].groupID, context, permits)
                 }
             }
             return DescribeGroupsResponse(groups: groups)
@@ -139,16 +139,18 @@ extension CoordinatorServices {
                 failed: { Response.refusal($0, of: id) },
                 operation: { machine, caller, _ in describe(machine, id, caller) })
         } merge: { parts, view in
+            let permits = view.access(of: context)
             var response = Response()
             for var group in parts.compactMap({ $0 as? Response }).flatMap({ $0.groups }) {
                 if group.errorCode == 0,
-                    !group.topicNames.allSatisfy({ view.allows(.describe, .topic, $0, context) })
+                    !group.topicNames.allSatisfy({ permits(.describe, .topic, $0, true) })
                 {
                     group = Response.refusal(.topicAuthorizationFailed, of: group.groupID).groups[0]
                     group.errorMessage = topicDenial
                 }
                 if group.errorCode == 0, includesOperations {
-                    group.authorizedOperations = view.operations(on: .group, group.groupID, context)
+                    group.authorizedOperations = view.operations(
+                        on: .group, group.groupID, context, permits)
                 }
                 response.groups.append(group)
             }

@@ -25,9 +25,9 @@ private struct GroupOffsetsHandler {
         let created = request.generationIDOrMemberEpoch < 0 ? request.groupID : nil
         loop.coordinate(shard, creating: created, context) {
             request.refusal($0, version: version)
-        } _: { [view = loop.view] machine, caller, now in
+        } _: { [permits = loop.view.access(of: context)] machine, caller, now in
             machine.commitOffsets(request, version: version, caller, now) {
-                view.allows(.read, .topic, $0, context)
+                permits(.read, .topic, $0, true)
             }
         }
     }
@@ -36,6 +36,7 @@ private struct GroupOffsetsHandler {
     func offsetFetch(_ request: OffsetFetchRequest, _ context: RequestContext) {
         let version = context.apiVersion
         let groups = version >= 8 ? request.groups : [request.onlyGroup]
+        let permits = loop.view.access(of: context)
         loop.gather(groups, context) { group in
             // Brokers read the tables' offsets for retention, and may have no other ACL (ADR 87).
             let isPeer =
@@ -47,14 +48,12 @@ private struct GroupOffsetsHandler {
                     ?? loop.groupShard(of: group.groupID, for: .describe, context)
             ) {
                 OffsetFetchResponse(groups: [group.refusal($0)])
-            } operation: { [view = loop.view] machine, caller, _ in
+            } operation: { machine, caller, _ in
                 if request.requireStable { machine.confirmLeadership(for: group.groupID) }
                 machine.fetchOffsets(
                     group, requireStable: request.requireStable, version: version, caller
                 ) {
-                    isPeer
-                        || view.allows(
-                            .describe, .topic, $0, context, auditsDenial: group.topics != nil)
+                    isPeer || permits(.describe, .topic, $0, group.topics != nil)
                 }
             }
         } merge: { parts, _ in
@@ -86,8 +85,8 @@ private struct GroupOffsetsHandler {
         }
         loop.coordinate(shard, context) {
             OffsetDeleteResponse(errorCode: $0.rawValue)
-        } _: { [view = loop.view] machine, caller, _ in
-            machine.deleteOffsets(request, caller) { view.allows(.read, .topic, $0, context) }
+        } _: { [permits = loop.view.access(of: context)] machine, caller, _ in
+            machine.deleteOffsets(request, caller) { permits(.read, .topic, $0, true) }
         }
     }
 }

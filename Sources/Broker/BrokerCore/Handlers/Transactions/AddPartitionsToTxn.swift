@@ -33,26 +33,24 @@ private struct AddPartitionsToTxnHandler {
             let error = KafkaError.clusterAuthorizationFailed
             return loop.respond(AddPartitionsToTxnResponse(errorCode: error.rawValue), to: context)
         }
-        let results = ScatterGather<Added>(count: transactions.count) {
-            version >= 4
-                ? AddPartitionsToTxnResponse(resultsByTransaction: $0)
-                : AddPartitionsToTxnResponse(resultsByTopicV3AndBelow: $0.first?.topicResults ?? [])
-        }
-        if let response = results.response { return loop.respond(response, to: context) }
-        for (index, transaction) in transactions.enumerated() {
-            add(transaction, context) { errors in
-                let added = Added(
-                    transactionalID: transaction.transactionalID, topicResults: .init(errors))
-                if let response = results.add(added, at: index) {
-                    loop.respond(response, to: context)
-                }
+        loop.collect(transactions, now: context.now) { transaction, now, done in
+            add(transaction, context, now) { errors in
+                let id = transaction.transactionalID
+                done(Added(transactionalID: id, topicResults: .init(errors)), now)
             }
+        } then: { (added: [Added], _) in
+            let response =
+                version >= 4
+                ? AddPartitionsToTxnResponse(resultsByTransaction: added)
+                : .init(resultsByTopicV3AndBelow: added.first?.topicResults ?? [])
+            loop.respond(response, to: context)
         }
     }
 
     private func add(
         _ transaction: AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction,
-        _ context: RequestContext, then: @escaping ([TopicPartition: KafkaError]) -> Void
+        _ context: RequestContext, _ now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError]) -> Void
     ) {
         let version = context.apiVersion
         let partitions = transaction.topics.flatMap { topic in
@@ -88,7 +86,7 @@ private struct AddPartitionsToTxnHandler {
             partitions: partitions,
             // Only senders that support per-transaction epochs use version 4 (KIP-890).
             version: version >= 4 ? 2 : 0, waits: false)
-        loop.join(addition, verifyOnly: transaction.verifyOnly, now: context.now) { errors, _ in
+        loop.join(addition, verifyOnly: transaction.verifyOnly, now: now) { errors, _ in
             then(errors.mapValues { $0.fencing(knownTo: version >= 2) })
         }
     }

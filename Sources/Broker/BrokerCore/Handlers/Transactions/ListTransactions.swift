@@ -49,17 +49,16 @@ private struct TransactionAdminHandler {
         filter.states = request.stateFilters.compactMap { TransactionState(name: $0) }
         filter.matchesNoState = !request.stateFilters.isEmpty && filter.states.isEmpty
         let unknown = request.stateFilters.filter { TransactionState(name: $0) == nil }
-        loop.list(loop.view.coordinators.transactions, context, id: \.transactionalID) {
+        loop.list(\.transactions, context, id: \.transactionalID) {
             $0.list(filter, $1, &$2, &$3)
         } response: { (listed: Result<[ListTransactionsResponse.TransactionState], _>, view) in
             var response = ListTransactionsResponse(unknownStateFilters: unknown)
             switch listed {
             case .failure(let error): response.errorCode = error.rawValue
             case .success(let states):
+                let permits = view.access(of: context)
                 response.transactionStates = pattern.matching(states).filter {
-                    view.allows(
-                        .describe, .transactionalID, $0.transactionalID, context,
-                        auditsDenial: false)
+                    permits(.describe, .transactionalID, $0.transactionalID, false)
                 }
             }
             return response

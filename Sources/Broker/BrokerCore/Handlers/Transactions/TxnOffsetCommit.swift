@@ -84,9 +84,9 @@ private struct TxnOffsetCommitHandler {
         let version = context.apiVersion
         loop.coordinate(.success(cell), context, check: check) {
             request.refusal($0, version: version)
-        } _: { [view = loop.view] machine, caller, now in
+        } _: { [permits = loop.view.access(of: context)] machine, caller, now in
             machine.commitOffsets(request, version: version, caller, now) {
-                view.allows(.read, .topic, $0, context)
+                permits(.read, .topic, $0, true)
             }
         }
     }

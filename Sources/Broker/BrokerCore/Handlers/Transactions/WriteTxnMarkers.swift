@@ -44,11 +44,7 @@ private struct WriteTxnMarkersHandler {
 
     func writeTxnMarkers(_ request: WriteTxnMarkersRequest, _ context: RequestContext) {
         typealias Written = WriteTxnMarkersResponse.WritableTxnMarkerResult
-        let results = ScatterGather<Written>(count: request.markers.count) {
-            WriteTxnMarkersResponse(markers: $0)
-        }
-        if let response = results.response { return loop.respond(response, to: context) }
-        for (index, requested) in request.markers.enumerated() {
+        loop.collect(request.markers, now: context.now) { requested, now, done in
             let partitions = requested.topics.flatMap { topic in
                 topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) }
             }
@@ -59,7 +55,7 @@ private struct WriteTxnMarkersHandler {
                     isCommit: requested.transactionResult,
                     coordinatorEpoch: requested.coordinatorEpoch),
                 transactionVersion: Int16(requested.transactionVersion))
-            loop.write(marker, to: partitions, now: context.now) { errors, _ in
+            loop.write(marker, to: partitions, now: now) { errors, now in
                 let written = Written(
                     producerID: requested.producerID,
                     topics: errors.keys.byTopic.map { topic in
@@ -72,10 +68,10 @@ private struct WriteTxnMarkersHandler {
                                     errorCode: (errors[one] ?? .none).rawValue)
                             })
                     })
-                if let response = results.add(written, at: index) {
-                    loop.respond(response, to: context)
-                }
+                done(written, now)
             }
+        } then: { (markers: [Written], _) in
+            loop.respond(WriteTxnMarkersResponse(markers: markers), to: context)
         }
     }
 }

@@ -159,7 +159,11 @@ final class PartitionTable {
         resuming[cell.topicPartition] = nil
         reducing[cell.topicPartition] = nil
         environment.withdrawals.remove(ReplicaKey(cell))
-        return cell.locked { $0.becomeFollower(of: .none, epoch: .none) }
+        return cell.locked { replica in
+            // An idle connection may keep the log in memory for long.
+            replica.log.producerTally = nil
+            return replica.becomeFollower(of: .none, epoch: .none)
+        }
     }
 
     /// Takes the replicas in `directory` offline. Returns the requests to wake.

@@ -120,6 +120,7 @@ final class ViewBuilder {
             fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
             expiryClock: expiryClock, scrub: scrub, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
+            auditsGrants: environment.auditsGrants,
             coordinators: coordinators.cells, shares: shares, resuming: table.resuming,
             reducing: table.reducing,
             tieringMetrics: table.tieringMetrics,

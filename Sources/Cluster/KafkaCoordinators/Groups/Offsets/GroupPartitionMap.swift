@@ -52,6 +52,15 @@ struct GroupPartitionMap<Value> {
             == nil
     }
 
+    /// Calls `body` with each value and its topic, in no defined order.
+    func forEachValue(_ body: (String, Value) -> Void) {
+        for topics in groups.values {
+            for (topic, partitions) in topics {
+                for value in partitions.values { body(topic, value) }
+            }
+        }
+    }
+
     /// All groups that have values, in no defined order.
     var groupIDs: [String] { groups.keys }
 

@@ -80,9 +80,9 @@ extension GroupMachine {
             if requireStable, offsets.isPending(group, name, number) {
                 return Self.failure(number, .unstableOffsetCommit)
             }
-            guard let commit = commits?[number],
-                commit.topicID == id || commit.topicID == .zero || id == nil
-            else { return Self.failure(number, .none) }
+            guard let commit = commits?[number], commit.belongs(to: id) else {
+                return Self.failure(number, .none)
+            }
             return Self.success(number, commit)
         }
         return result
@@ -94,9 +94,7 @@ extension GroupMachine {
         offsets.committed.sorted(group).compactMap { name, partitions in
             guard mayDescribe(name) else { return nil }
             let id = environment.metadata.topicID(of: name)
-            let partitions = partitions.filter {
-                $0.value.topicID == id || $0.value.topicID == .zero || id == nil
-            }
+            let partitions = partitions.filter { $0.value.belongs(to: id) }
             guard !partitions.isEmpty else { return nil }
             var result = Topic()
             if version >= 10 {

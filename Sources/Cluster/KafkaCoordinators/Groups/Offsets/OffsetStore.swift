@@ -20,6 +20,10 @@ struct CommittedOffset: Equatable {
     /// The offset of the commit record in the log.
     var recordOffset: Offset
 
+    /// Returns `false` if the offset was committed for another topic of the same name than `id`.
+    /// `nil` stands for a name that has no topic.
+    func belongs(to id: KafkaUUID?) -> Bool { topicID == .zero || topicID == id ?? topicID }
+
     init(_ value: OffsetCommitValue, at recordOffset: Offset) {
         offset = value.offset
         leaderEpoch = value.leaderEpoch
@@ -153,8 +157,11 @@ struct OffsetStore {
         for producer in Set((open.partitions(group, name) ?? [:]).values.joined()) {
             commits += pending[producer]?.partitions(group, name) ?? [:]
         }
-        let selected = commits.filter { $0.value.topicID == .zero || $0.value.topicID == id }
-        return Set(selected.map(\.key)).sorted().map { .tombstone(group, name, $0) }
+        // A tombstone would also remove the partition's offsets in a later topic of that name.
+        let kept = commits.filter { !$0.value.belongs(to: id) }
+        return Set(commits.map(\.key)).subtracting(kept.map(\.key)).sorted().map {
+            .tombstone(group, name, $0)
+        }
     }
 }
 

@@ -20,7 +20,7 @@ extension GroupMachine {
     /// Returns one group's committed offsets in a topic, by partition.
     package func offsets(of group: String, in topic: String, _ id: KafkaUUID) -> [Int32: Int64] {
         (offsets.committed.partitions(group, topic) ?? [:])
-            .filter { $0.value.topicID == .zero || $0.value.topicID == id }.mapValues(\.offset)
+            .filter { $0.value.belongs(to: id) }.mapValues(\.offset)
     }
 }
 
@@ -34,7 +34,7 @@ extension GroupPartitionMap<CommittedOffset> {
         for group in groups {
             let commits = partitions(group, topic) ?? [:]
             for (partition, commit) in commits.sorted(by: { $0.key < $1.key })
-            where commit.offset >= 0 && (commit.topicID == .zero || commit.topicID == id) {
+            where commit.offset >= 0 && commit.belongs(to: id) {
                 found.append((group, partition, commit.offset, commit.metadata, isPending))
             }
         }

@@ -52,6 +52,7 @@ enum MetadataHash {
 
     /// Compares strings by UTF-16 code units, as Java does.
     private static func javaOrder(_ a: String, _ b: String) -> Bool {
-        a.utf16.lexicographicallyPrecedes(b.utf16)
+        a.utf8Span.isKnownASCII && b.utf8Span.isKnownASCII
+            ? a < b : a.utf16.lexicographicallyPrecedes(b.utf16)
     }
 }
