@@ -123,8 +123,7 @@ public final class Server: Sendable {
             becameScarce: { tasks.request(.descriptors) })
         var environment = makeSurroundings(files, log)
         let denials = AccessDenials(log)
-        environment.audit = try observer(denials, configuration.auditLog, pool, log)
-        environment.auditsGrants = configuration.auditLog != nil
+        try observe(&environment, denials, configuration.auditLog, pool, log)
         let stores = try NodeStores(configuration.stores, options, environment)
         if let stores { environment.stores = stores.locations }
         let controller = try NodeStart.start(
@@ -176,14 +175,16 @@ public final class Server: Sendable {
         for warning in configuration.stores.warnings { log.report(.store(.configured(warning))) }
     }
 
-    /// Returns the receiver of authorization decisions.
+    /// Sets the receiver of authorization decisions.
     ///
     /// - Parameter auditPath: the audit log's file; `nil` for none.
-    private static func observer(
-        _ denials: AccessDenials, _ auditPath: String?, _ pool: IOThreads, _ log: EventLog
-    ) throws -> @Sendable (AuditEvent) -> Void {
+    private static func observe(
+        _ environment: inout NodeEnvironment, _ denials: AccessDenials, _ auditPath: String?,
+        _ pool: IOThreads, _ log: EventLog
+    ) throws {
         let audit = try auditPath.map { try AuditLog($0, pool, log) }
-        return { event in
+        environment.auditsGrants = audit != nil
+        environment.audit = { event in
             denials.note(event)
             audit?.note(event)
         }
