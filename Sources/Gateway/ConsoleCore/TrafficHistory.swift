@@ -45,7 +45,7 @@ package struct TrafficHistory: Sendable {
         mutating func append(_ next: Interval) {
             end = next.end
             written.merge(next.written) { ($0.records + $1.records, $0.bytes + $1.bytes) }
-            read = read.mapValues { (records: $0.records, lag: Int64(0)) }
+            read = read.compactMapValues { $0.records == 0 ? nil : (records: $0.records, lag: 0) }
             read.merge(next.read) { ($0.records + $1.records, $1.lag) }
             knows = (
                 knows.records && next.knows.records, knows.bytes && next.knows.bytes,
@@ -81,6 +81,9 @@ package struct TrafficHistory: Sendable {
         intervals.removeAll { $0.end <= interval.end - Self.span || $0.end >= interval.end }
         intervals.append(interval)
         while count > Self.maxValues {
+            // An interval that absorbed all later ones would never expire, and would keep every
+            // topic and group that has existed.
+            guard intervals.count > 2 else { return intervals.removeFirst(intervals.count - 1) }
             let shortest = intervals.indices.dropLast().min {
                 intervals[$0 + 1].end - intervals[$0].start
                     < intervals[$1 + 1].end - intervals[$1].start

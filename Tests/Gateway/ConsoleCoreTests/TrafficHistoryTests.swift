@@ -41,6 +41,21 @@ import Testing
         #expect(points.map(\.lag) == [1, 2, 3, 4] && points.allSatisfy { $0.records == 10 })
     }
 
+    @Test(arguments: [0, 1] as [Int64]) func shortLivedGroupsDoNotAccumulate(records: Int64) {
+        var history = TrafficHistory()
+        let groups = TrafficHistory.maxValues / 3
+        for number in 0..<Int64(6) {
+            var next = interval(number)
+            for group in 0..<groups {
+                next.read[.init(group: "\(number)-\(group)", topic: "t0")] = (records, 1)
+            }
+            history.append(next)
+            #expect(history.count <= TrafficHistory.maxValues)
+        }
+        let newest = history.points(topics: { _ in true }, groups: { $0 != "g" }).last
+        #expect(newest?.time == 60_000 && newest?.lag == Int64(groups))
+    }
+
     @Test func unknownFiguresAreNotZero() {
         var history = TrafficHistory()
         var failed = interval(0)
