@@ -10,7 +10,7 @@ struct Grant: Hashable {
 
 /// A cache of the permissions that the current ACLs have granted to a connection's client.
 struct Grants {
-    private var authorizer: Authorizer?
+    private var grantor: Authorizer.Identity?
     private var known: Set<Grant> = []
     /// The most recent hit; clients usually repeat the same operation.
     private var last: Grant?
@@ -21,14 +21,14 @@ struct Grants {
     /// Returns whether `authorizer` has granted the permission. Discards grants from an earlier
     /// authorizer.
     mutating func contains(_ grant: Grant, of authorizer: Authorizer) -> Bool {
-        if self.authorizer === authorizer {
+        if grantor === authorizer.identity {
             if grant == last { return true }
             guard prefixes.covers(grant) || known.contains(grant) else { return false }
             last = grant
             return true
         }
         self = Grants()
-        self.authorizer = authorizer
+        grantor = authorizer.identity
         return false
     }
 

@@ -18,7 +18,11 @@ public final class Authorizer: Sendable {
         public init() {}
     }
 
+    /// Identifies an authorizer without keeping its ACLs in memory.
+    package final class Identity: Sendable {}
+
     public let settings: Settings
+    package let identity = Identity()
     private let index: ACLIndex
 
     /// The number of ACLs.

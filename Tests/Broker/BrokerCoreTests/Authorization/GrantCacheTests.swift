@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import Testing
 
 @testable import BrokerCore
@@ -31,6 +32,19 @@ import Testing
         let produce = TestClient.produceRequest(try TestRecords.batch(["x"]), to: "app-x")
         let result = try client.call(produce, version: 12).responses[0].partitionResponses[0]
         #expect(result.errorCode == KafkaError.topicAuthorizationFailed.rawValue)
+    }
+
+    @Test func anIdleConnectionKeepsNoEarlierACLsInMemory() {
+        var grants = Grants()
+        weak var earlier: Authorizer?
+        do {
+            let authorizer = Authorizer(Authorizer.Settings(), [prefix])
+            earlier = authorizer
+            let grant = Grant(operation: .describe, resource: .topic, name: UTF8Key("app-x"))
+            _ = grants.contains(grant, of: authorizer)
+            grants.insert(grant)
+        }
+        withExtendedLifetime(grants) { #expect(earlier == nil) }
     }
 
     @Test(arguments: ["User:alice", "User:*"]) func aDenialOverridesThePrefix(user: String) throws {
