@@ -121,6 +121,8 @@ extension RunnableAddOn {
     /// covers a child that allocates faster than the supervisor's periodic check, and a machine or
     /// container that runs out of memory first.
     private static func limitMemory(to bytes: Int, _ log: Logger) {
+        // As in the node: each arena keeps the memory of its threads' largest request.
+        mt_limit_arenas(Int32(System.coreCount) + 2)
         let maxThreads = 4 * System.coreCount + 128
         let error = mt_limit_memory(UInt64(bytes), UInt64(maxThreads))
         if error != 0 {
