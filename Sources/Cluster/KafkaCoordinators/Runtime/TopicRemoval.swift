@@ -51,12 +51,18 @@ public struct TopicRemoval: Sendable {
 
 extension GroupMachine {
     /// Returns the topics that have committed or pending offsets but no longer exist, sorted by id.
+    /// It omits a name that also has offsets without an id, which may belong to a later topic.
     package func deletedTopicsWithOffsets() -> [TopicRemoval.Topic] {
         var names: [KafkaUUID: String] = [:]
+        var ambiguous: UTF8Set = []
         for commits in [offsets.committed] + offsets.pending.values {
-            commits.forEachValue { names[$1.topicID] = $0 }
+            commits.forEachValue { name, commit in
+                names[commit.topicID] = name
+                if commit.topicID == .zero { ambiguous.insert(name) }
+            }
         }
-        return names.filter { $0.key != .zero && environment.metadata.topicName(of: $0.key) == nil }
+        let metadata = environment.metadata
+        return names.filter { !ambiguous.contains($1) && metadata.topicName(of: $0) == nil }
             .sorted { $0.key < $1.key }.map { (name: $0.value, id: $0.key) }
     }
 }

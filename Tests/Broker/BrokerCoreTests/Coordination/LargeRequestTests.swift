@@ -118,6 +118,27 @@ import Testing
         #expect(topics() == ["kept"])
     }
 
+    @Test func aResumedRemovalKeepsOffsetsWithoutATopicID() throws {
+        var node = try node()
+        node.holdsSlices = true
+        _ = try node.connect().call(DeleteTopicsRequest(topics: [.init(name: "words")]))
+        try node.connect().createTopic("words")
+        // An older coordinator commits without the id.
+        for group in Self.names.suffix(20) {
+            let key = OffsetCommitKey(group: group, topic: "words", partition: 0)
+            let value = OffsetCommitValue(offset: 3, commitTimestamp: node.clock.now.wallMs)
+            _ = node.view.groupShard(of: group)?.run(on: node.loops[0], now: node.clock.now) {
+                machine, _ in machine.write([.offsetCommit(key, value)])
+            }
+        }
+        node.runTimers()
+        node = try node.restarted()
+        node.runTimers()
+        for group in Self.names.suffix(20) {
+            #expect(try node.connect().committed(group: group) == 3)
+        }
+    }
+
     @Test func aListingOmitsAShardThatLeftBeforeIt() throws {
         let node = try node()
         let left = try #require(node.view.coordinators.groups.max { $0.key < $1.key }).value
