@@ -10,6 +10,8 @@ from confluent_kafka import KafkaError
 
 import readers
 import wire
+from file_damage import batches
+from martlet_server import wait_for
 
 
 def produce(server, topic, values, partition=0, **settings):
@@ -140,6 +142,7 @@ def test_the_topic_decides_the_compression(server, new_topic, kind, wanted, code
     for reader in (readers.with_confluent, readers.with_kafka_python, readers.with_aiokafka):
         assert [one.value for one in reader(server.bootstrap, topic, 1)] == values
     [log] = pathlib.Path(server.overrides["log.dirs"], f"{topic}-0").glob("*.log")
+    wait_for(lambda: sum(batch.count for batch in batches(log)) == len(values), "the write of the segment")
     stored = log.read_bytes()
     position, codecs = 0, set()
     while position < len(stored):

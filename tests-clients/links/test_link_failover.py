@@ -93,7 +93,7 @@ def test_every_acknowledged_record_is_in_the_log_or_set_aside_and_reported(new_c
         numbers = [int(value.split()[1]) for value in [*list(kept.values())[:points[partition]], *lost.values()]]
         assert numbers == list(range(load.count))
         for node in east.nodes:
-            assert batches(node, name) == batches(west.node(1), name)
+            wait_for(lambda node=node, name=name: batches(node, name) == batches(west.node(1), name), "equal segments")
     assert "Set aside, and no longer served" in back.create(west.bootstrap, verb="reverse")
     assert [error.name() for error in write(east, "orders", ["late"], settings={"enable.idempotence": False})] == [
         "POLICY_VIOLATION"]

@@ -103,7 +103,7 @@ def test_a_migration_keeps_records_transactions_and_groups(tmp_path, new):
         committed = named("committed", range(10)) * 2
         assert consume(old, "orders", 7) == committed[:7]
         link.run("promote")
-        assert {batch[16] for batch in batches(new, "formats-0")} == {0, 1, 2}
+        wait_for(lambda: {batch[16] for batch in batches(new, "formats-0")} == {0, 1, 2}, "all formats")
         for topic in ("formats", "orders"):
             assert records(new, topic) == records(old, topic)
         latest = [{one.key: one[:2] + one[4:5] for one in records(side, "keyed")} for side in (old, new)]

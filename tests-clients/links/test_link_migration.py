@@ -126,10 +126,11 @@ def test_applications_move_from_a_secured_apache_kafka(apache, new_cluster, tmp_
         original = batches(apache.node(1), partition)
         assert len(original) > 5
         for node in new.nodes:
+            wait_for(lambda node=node, name=partition, head=original: batches(node, name)[:len(head)] == head,
+                     f"{partition} on node {node.number}")
             copy = batches(node, partition)
-            assert copy[:len(original)] == original, (partition, node.number)
             assert all(batch[22] & CONTROL for batch in copy[len(original):])
-    assert len(batches(new.node(1), "events-0")) > len(batches(apache.node(1), "events-0"))
+    wait_for(lambda: len(batches(new.node(1), "events-0")) > len(batches(apache.node(1), "events-0")), "markers")
 
     add(new, "zstd")
     for protocol, before in consumed.items():
@@ -143,10 +144,11 @@ def test_applications_move_from_a_secured_apache_kafka(apache, new_cluster, tmp_
 
     link.run("delete")
     node = new.node(wire.metadata(new.node(1).port)[1]["events", 0][1][0])
-    node.kill()
+    node.stop(60)
     # Apache Kafka must rebuild the producers' state from the copied batches and the promotion's markers.
     for snapshot in node.folder.glob("data/events-*/*.snapshot"):
         snapshot.unlink()
+    (node.folder / "data/.kafka_cleanshutdown").unlink()
     node.software = Apache()
     node.start(SLOW_START)
     new.healed(SLOW_START)
@@ -230,6 +232,6 @@ def test_a_source_with_the_request_versions_of_kafka_2_8(new_cluster, new_server
         proxy.shutdown()
     assert {(1, 12), (2, 6), (3, 11), (9, 7), (16, 4), (32, 4)} <= proxy.seen
     assert all(version <= KAFKA_2_8[key] for key, version in proxy.seen)
-    assert batches(new, "events-0") == batches(old.node(1), "events-0")
+    wait_for(lambda: batches(new, "events-0") == batches(old.node(1), "events-0"), "equal segments")
     assert consume(new, "events", "classic", 60) == values[40:]
     assert "retention.ms=123456789" in martlet(new, "configs", "--describe", "--topic", "events").stdout

@@ -8,6 +8,7 @@ import pytest
 import wire
 from file_damage import log_bytes, overwrite, segments
 from share_queues import martlet
+from martlet_server import wait_for
 from test_damaged_replicas import ROLES, fill
 
 # The CRC covers neither the base offset, the length nor the leader epoch.
@@ -31,7 +32,7 @@ def test_differences_are_repaired_or_reported_and_skipped_replicas_are_named(new
     done = martlet(cluster, "scrub", "start", "--wait")
     assert "No damage is known" in done.stdout
     assert "offsets 3-3 differ between brokers 2, 3 and broker 1" in first.output.read_text()
-    assert [log_bytes(node, "outvoted") for node in (first, second, third)] == [right] * 3
+    wait_for(lambda: [log_bytes(node, "outvoted") for node in (first, second, third)] == [right] * 3, "equal files")
     [kept] = (first.folder / "data" / "outvoted-0").glob("set-aside-3/*3.log")
     assert b"wrong" in kept.read_bytes()
 

@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
-from file_damage import flip_record, log_bytes, overwrite
+from file_damage import await_batches, flip_record, log_bytes, overwrite
 from martlet_server import BINARY, wait_for
 from share_queues import martlet
 
@@ -38,6 +38,8 @@ def fill(cluster, topics):
         for offset in range(12):
             request = wire.produce(topic, 0, wire.record_batch([b"value"], timestamp=offset))
             assert wire.produce_result(call(cluster.node(1), request)) == (0, offset)
+    for topic in topics:
+        await_batches(cluster.nodes[:3], topic, 12)
 
 
 def fetch_error(node, topic, offset):
@@ -90,7 +92,7 @@ def test_a_damaged_leader_is_repaired_and_no_replica_copies_its_loss(new_cluster
         node.start(120)
 
     wait_for(lambda: in_sync(cluster, "start") == [1, 3], "the undamaged topic", 120)
-    assert batches(empty, "start") == 12
+    wait_for(lambda: batches(empty, "start") == 12, "its copy", 120)
     assert fetch_error(leader, "first", 0) == CORRUPT_MESSAGE
     command = [BINARY, "replica-verification", "--broker-list", leader.bootstrap, "--once",
                "--time", "-2", "--topics-include", "first"]
@@ -102,7 +104,7 @@ def test_a_damaged_leader_is_repaired_and_no_replica_copies_its_loss(new_cluster
     for topic in DAMAGE:
         wait_for(lambda name=topic: in_sync(cluster, name) == [1, 2, 3], f"{topic} in sync", 120)
         assert batches(intact, topic) == 12
-        assert log_bytes(empty, topic) == log_bytes(intact, topic)
+        wait_for(lambda name=topic: log_bytes(empty, name) == log_bytes(intact, name), topic, 120)
         wait_for(lambda name=topic: log_bytes(leader, name) == log_bytes(intact, name), topic, 120)
 
 

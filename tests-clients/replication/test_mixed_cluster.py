@@ -172,6 +172,10 @@ def test_a_directory_goes_to_and_fro(new_cluster, is_killed):
     for round, software in enumerate([Apache, Martlet, Apache, Martlet]):
         if round:
             node.kill() if is_killed else node.stop(60)
+            if is_killed and software is Apache:
+                # Kafka does not start until Martlet has replayed its journal.
+                start_again(cluster, node)
+                node.stop(60)
             node.software = software()
             start_again(cluster, node)
         assert values(cluster, "kept") == written

@@ -11,6 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 import readers
 import wire
+from file_damage import log_bytes
 from martlet_server import BINARY, wait_for
 
 RING = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
@@ -38,6 +39,7 @@ def damage(node, kind):
         return
     # The journal would restore the records.
     (node.folder / "data/martlet.journal").unlink(missing_ok=True)
+    shutil.rmtree(node.folder / "data/start-martlet-once-to-replay-its-journal", ignore_errors=True)
     for segment in list(node.folder.glob("data/t-*/*.log")):
         if kind == "directory":
             shutil.rmtree(segment.parent)
@@ -65,6 +67,8 @@ def assert_complete(cluster):
 def test_two_of_three_resume(new_cluster, kind):
     cluster = new_cluster(broker_session_timeout_ms=4000, broker_heartbeat_interval_ms=500)
     fill(cluster)
+    # The damage needs records in the files.
+    wait_for(lambda: all(len(log_bytes(cluster.nodes[0], "t", number)) > 200 for number in range(3)), "the segments")
     for node in cluster.nodes:
         node.process.send_signal(signal.SIGSTOP)
     for node in cluster.nodes:

@@ -1,4 +1,4 @@
-"""The journal of a log directory restores the acknowledged records that a power loss removes from the segments.
+"""The journal of a log directory restores the acknowledged records that the segments lack after a kill or a power loss.
 
 `PYTHONPATH=../support python test_journal.py FILE` archives such a directory with the binary that MARTLET names.
 Add an archive when the journal's format changes, and never replace a released one.
@@ -20,6 +20,7 @@ import prometheus
 import readers
 import wire
 from cluster import KAFKA_HOME, Apache, Martlet
+from file_damage import log_bytes
 from martlet_server import Server, free_port, wait_for
 from share_queues import create_topic
 
@@ -37,6 +38,10 @@ def journal(node):
     return node.folder / "data/martlet.journal"
 
 
+def marker(node):
+    return node.folder / "data/start-martlet-once-to-replay-its-journal"
+
+
 def value(partition, offset):
     return b"record %d of partition %d" % (offset, partition)
 
@@ -52,6 +57,10 @@ def produce(node, offsets):
             connection.sendall(wire.request(0, 7, 1, body))
             results = struct.iter_unpack(">ihq16x", wire.read_frame(connection)[20:-4])
             assert sorted(results) == [(partition, 0, offset) for partition in range(PARTITIONS)]
+
+
+def is_in_segments(node, offset):
+    return all(value(partition, offset) in log_bytes(node, "events", partition) for partition in range(PARTITIONS))
 
 
 def read(node, topic, partitions=1, isolation="read_committed"):
@@ -72,6 +81,7 @@ def fill(node, config=None):
     """Fills a new topic. Returns the sizes of the non-empty segments before the appends that use the journal."""
     create_topic(node, "events", PARTITIONS, config=config)
     produce(node, range(WARM_UP))
+    wait_for(lambda: is_in_segments(node, WARM_UP - 1), "the write of the segments")
     segments = (node.folder / "data").glob("*/*.log")
     sizes = {path: path.stat().st_size for path in segments if path.parent.name != "__cluster_metadata-0"}
     produce(node, range(WARM_UP, ROUNDS))
@@ -81,8 +91,26 @@ def fill(node, config=None):
 def lose_power(node, sizes):
     node.kill()
     for path, size in sizes.items():
-        assert path.stat().st_size > size, path
         os.truncate(path, size)
+
+
+def kill_before_the_segments_are_written(node):
+    """Returns the number of acknowledged rounds. A slow machine needs several attempts."""
+    count = ROUNDS
+    for _ in range(20):
+        produce(node, range(count, count + 3))
+        node.kill()
+        count += 3
+        if not is_in_segments(node, count - 1):
+            return count
+        node.start()
+    raise AssertionError("the segments always had all records")
+
+
+def start_failure(node):
+    node.spawn()
+    assert node.process.wait(60) != 0
+    return node.tail()
 
 
 def member(node):
@@ -129,7 +157,7 @@ def start_and_check_everything(node):
     produce(node, [ROUNDS])
     node.stop()
     assert f"of {PARTITIONS + 3} partitions from the journal" in node.output.read_text()
-    assert not [*node.folder.glob("data/*/set-aside-*"), *node.folder.glob("data/martlet.journal*")]
+    assert not [*node.folder.glob("data/*/set-aside-*"), *node.folder.glob("data/*journal*")]
 
 
 def test_records_offsets_and_transactions_survive_a_power_loss(new_server):
@@ -150,11 +178,72 @@ def test_a_clean_stop_leaves_no_journal(new_server):
     node = new_server(**SETTINGS)
     node.start()
     fill(node)
-    assert journal(node).exists()
+    assert journal(node).exists() and marker(node).is_dir()
     node.stop()
-    assert not journal(node).exists()
+    assert not journal(node).exists() and not marker(node).exists()
     node.start()
     check_events(node)
+
+
+def test_records_that_only_the_journal_has_survive_a_kill(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    fill(node)
+    count = kill_before_the_segments_are_written(node)
+    node.start()
+    check_events(node, count)
+
+
+def test_without_a_buffer_the_segments_have_every_acknowledged_record(new_server):
+    node = new_server(martlet_journal_buffer_bytes=0, **SETTINGS)
+    node.start()
+    fill(node)
+    node.kill()
+    assert journal(node).exists() and not marker(node).exists()
+    journal(node).unlink()
+    node.start()
+    check_events(node)
+
+
+def test_a_journal_on_another_device_is_required_and_replayed(new_server, tmp_path):
+    device, unmounted = tmp_path / "fast", tmp_path / "unmounted"
+    node = new_server(martlet_journal_dirs=device, **SETTINGS)
+    assert f"martlet.journal.dirs has {device}, which is not a writable directory" in start_failure(node)
+    device.mkdir()
+    node.start()
+    fill(node)
+    count = kill_before_the_segments_are_written(node)
+    (file,) = device.iterdir()
+    assert value(0, count - 1) in file.read_bytes() and journal(node).stat().st_size < 4096
+    device.rename(unmounted)
+    device.mkdir()
+    assert f"{file} is missing" in start_failure(node)
+    unmounted.rename(device)
+    # The log directory names its journal, whatever the configuration is now.
+    del node.overrides["martlet.journal.dirs"]
+    node.start()
+    check_events(node, count)
+    assert not file.exists()
+
+
+def test_a_lost_journal_is_accepted_only_by_an_empty_file(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    lose_power(node, fill(node))
+    journal(node).unlink()
+    assert "put an empty file in its place" in start_failure(node)
+    journal(node).touch()
+    node.start()
+    check_events(node, WARM_UP)
+    assert re.search(" error .*martlet.journal.damaged-1", node.output.read_text())
+
+
+@pytest.mark.parametrize(("places", "error"), [
+    ("{0},{0}", "has 2 directories, but log.dirs has 1"), ("{0}/data/fast", "is inside the log directory")])
+def test_unusable_journal_directories_are_rejected(new_server, places, error):
+    node = new_server(**SETTINGS)
+    node.overrides["martlet.journal.dirs"] = places.format(node.folder)
+    assert error in start_failure(node)
 
 
 def test_a_stop_keeps_a_journal_that_was_copied_in(new_server):
@@ -162,6 +251,7 @@ def test_a_stop_keeps_a_journal_that_was_copied_in(new_server):
     node.start()
     lose_power(node, fill(node))
     away = journal(node).rename(node.folder / "away")
+    marker(node).rmdir()
     node.start()
     check_events(node, WARM_UP)
     away.rename(journal(node))
@@ -214,7 +304,8 @@ def test_a_damaged_journal_is_logged_counted_and_kept(new_server):
 @pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
 @pytest.mark.parametrize("end", [Server.stop, Server.kill])
 def test_apache_kafka_continues_the_logs_and_martlet_returns(new_cluster, end):
-    cluster = new_cluster(1, default_replication_factor=1, min_insync_replicas=1)
+    buffer = {"martlet_journal_buffer_bytes": 0} if end is Server.kill else {}
+    cluster = new_cluster(1, default_replication_factor=1, min_insync_replicas=1, **buffer)
     cluster.start()
     node = cluster.node(1)
     fill(node)
@@ -226,7 +317,25 @@ def test_apache_kafka_continues_the_logs_and_martlet_returns(new_cluster, end):
         check_events(node, count)
         produce(node, [count])
         node.stop(120)
-    assert not [*node.folder.glob("data/*/set-aside-*"), *node.folder.glob("data/martlet.journal*")]
+    assert not [*node.folder.glob("data/*/set-aside-*"), *node.folder.glob("data/*journal*")]
+
+
+@pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
+def test_apache_kafka_does_not_open_logs_that_need_the_journal(new_cluster):
+    cluster = new_cluster(1, default_replication_factor=1, min_insync_replicas=1)
+    cluster.start()
+    node = cluster.node(1)
+    fill(node)
+    count = kill_before_the_segments_are_written(node)
+    node.software = Apache()
+    node.spawn()
+    assert node.process.wait(240) != 0
+    assert marker(node).name in node.output.read_text()
+    for software in (Martlet(), Apache()):
+        node.software = software
+        node.start(240)
+        check_events(node, count)
+        node.stop(120)
 
 
 def write_archive(folder, archive):

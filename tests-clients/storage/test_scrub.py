@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 import wire
 from console_fixtures import check_looks, new_user, shared_browser, shared_node  # noqa: F401
-from file_damage import flip, flip_record, log_bytes, segments
+from file_damage import await_batches, flip, flip_record, log_bytes, segments
 from martlet_server import BINARY, wait_for
 from share_queues import create_topic, martlet
 
@@ -25,6 +25,7 @@ def fill(node, topic):
 
         for offset in range(12):
             wait_for(lambda timestamp=offset: append(timestamp), "a leader")
+    await_batches([node], topic, 12)
 
 
 def scrub(target, *options):
@@ -76,6 +77,7 @@ def test_every_replica_and_an_isolated_controller_are_scrubbed(new_cluster):
     *brokers, controller = cluster.nodes
     create_topic(cluster, "t", replicas=3, config=CONFIG | {"min.insync.replicas": "3"})
     fill(cluster.node(cluster.leader("t")), "t")
+    await_batches(brokers, "t", 12)
     intact = log_bytes(brokers[0], "t")
     for index, node in enumerate(brokers):
         flip_record(segments(node, "t")[index - 1])

@@ -3,6 +3,8 @@
 import collections
 import struct
 
+from martlet_server import wait_for
+
 HEADER_BYTES = 61
 Batch = collections.namedtuple("Batch", "position size offset count")
 
@@ -19,6 +21,13 @@ def log_bytes(node, topic, partition=0):
             return b"".join(path.read_bytes() for path in segments(node, topic, partition))
         except FileNotFoundError:
             continue  # A repair has removed a segment since the listing.
+
+
+def await_batches(nodes, topic, count):
+    """Waits until these replicas have so many batches in their files, which a node writes after it acknowledges."""
+    for node in nodes:
+        wait_for(lambda node=node: sum(len(batches(path)) for path in segments(node, topic)) >= count,
+                 f"{count} batches of {topic} in the segments", 120)
 
 
 def batches(path):

@@ -5,6 +5,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import NIOCore
+import PosixFiles
 
 /// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {

@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import CThreadCalls
 import Foundation
 import KafkaReplication
@@ -6,8 +7,10 @@ import KafkaWire
 import LogStorage
 import NIOConcurrencyHelpers
 import PartitionCells
+import PosixFiles
 
-/// Runs the `GroupCommit` of one log directory, and the flushes and checkpoints that it requests.
+/// Runs the `GroupCommit` of one log directory, and the flushes, writes and checkpoints that it
+/// requests.
 ///
 /// Requests that arrive during a round are batched into the next, so the busier the node, the more
 /// requests each sync completes.
@@ -17,6 +20,8 @@ final class FlushThread: @unchecked Sendable {
 
     /// The maximum number of flushes that run beside the journal while requests wait for them.
     private static let maxConcurrentFlushes = 8
+    /// The maximum number of partitions that are flushed together, with their files open.
+    private static let maxFlushedTogether = 256
 
     private let condition = TimedCondition()
     private var schedule: FlushSchedule
@@ -37,26 +42,36 @@ final class FlushThread: @unchecked Sendable {
     private let syncs: SyncMonitor
     private let concurrent = IOThreads(count: maxConcurrentFlushes, name: "sync")
     private let background = IOThreads(count: 2, name: "checkpoint")
+    private let writer = IOThreads(count: 1, name: "writer")
+    /// The background I/O on the devices of the segments and of the journal yields to these.
+    private let segmentTurns: DiskTurns?
+    private let journalTurns: DiskTurns?
     /// The flush thread's current step, which may also wait for a lock that a hung write holds.
     private var step: SyncMonitor.Token?
     private let ended = ConditionLock(value: false)
     private let clock = Clock()
     private let durability: Durability
+    private let report: @Sendable (NodeEvent) -> Void
     private let wake: @Sendable ([WaitTicket]) -> Void
     private let failed: @Sendable (_ directory: String, FileError) -> Void
 
     init(
-        directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
-        syncs: SyncMonitor, wake: @escaping @Sendable ([WaitTicket]) -> Void,
+        directory: String, journalPath: String? = nil, durability: Durability, pace: FlushPace,
+        environment: NodeEnvironment, wake: @escaping @Sendable ([WaitTicket]) -> Void,
         failed: @escaping @Sendable (_ directory: String, FileError) -> Void
     ) {
         schedule = FlushSchedule(pace: pace)
         commits = GroupCommit(
-            directory: directory, durability: durability, pace: pace, fileSystem: fileSystem,
+            directory: directory, journalPath: journalPath, durability: durability, pace: pace,
+            fileSystem: environment.fileSystem, lock: environment.makeLock(),
             seed: .random(in: 0 ... .max))
+        segmentTurns = DiskTurns.of(path: directory)
+        journalTurns = DiskTurns.of(
+            path: journalPath.map { NSString(string: $0).deletingLastPathComponent } ?? directory)
         self.directory = directory
         self.durability = durability
-        self.syncs = syncs
+        syncs = environment.syncs
+        report = environment.report
         self.wake = wake
         self.failed = failed
         Thread.detachNewThread { [self] in
@@ -89,6 +104,7 @@ final class FlushThread: @unchecked Sendable {
         ended.unlock()
         concurrent.stop()
         background.stop()
+        writer.stop()
     }
 
     private func run() {
@@ -96,6 +112,7 @@ final class FlushThread: @unchecked Sendable {
             step = beginSync()
             defer { if let step { syncs.cancel(step) } }
             do throws(FileError) {
+                defer { write(commits.takeWrites(now: clock.monotonicNs)) }
                 if !round.isEmpty { try commit(round) }
                 if let cells = try commits.beginCheckpoint(now: clock.monotonicNs) {
                     background.submit { [self] _ in checkpoint(cells) }
@@ -126,7 +143,7 @@ final class FlushThread: @unchecked Sendable {
         failed(directory, error)
     }
 
-    /// Waits for partitions or a checkpoint to become due. Returns `nil` if the thread must end.
+    /// Waits for a sync, a write or a checkpoint to be due. Returns `nil` if the thread must end.
     private func nextRound() -> [PartitionCell]? {
         condition.lock()
         defer {
@@ -137,10 +154,10 @@ final class FlushThread: @unchecked Sendable {
             if exchange(&hasCheckpointed, with: false) { commits.completeCheckpoint() }
             checkpointPause = commits.checkpointPause
             let now = clock.monotonicNs
-            let checkpointDue = commits.nextDue ?? .max
+            let otherDue = min(commits.nextDue ?? .max, commits.nextWrite ?? .max)
             let round = schedule.takeDue(now: now)
-            if !round.isEmpty || checkpointDue <= now { return round }
-            let due = min(schedule.nextDue ?? .max, checkpointDue)
+            if !round.isEmpty || otherDue <= now { return round }
+            let due = min(schedule.nextDue ?? .max, otherDue)
             wakesAt = due
             condition.wait(until: due == .max ? nil : due)
         }
@@ -153,12 +170,28 @@ final class FlushThread: @unchecked Sendable {
         while !round.isEmpty {
             carryOut(commits.stage(&round, now: began))
             guard commits.hasStaged else { continue }
-            var effects = try commits.commit(now: began)
+            var effects = try awaited(on: journalTurns) { () throws(FileError) in
+                try commits.commit(now: began)
+            }
             wake(exchange(&effects.wakes, with: []))
             completeStep()
             carryOut(effects)
         }
-        condition.withLock { schedule.finished(began: began, now: clock.monotonicNs) }
+        let now = clock.monotonicNs
+        let wasSaturated = commits.isSaturated
+        let pause = commits.endRound(began: began, now: now)
+        condition.withLock { schedule.finished(began: began, now: now, pause: pause) }
+        guard commits.isSaturated != wasSaturated else { return }
+        report(.recovery(.journal(.saturation(path: directory, isBypassed: commits.isSaturated))))
+    }
+
+    /// Runs syncs that requests wait for.
+    private func awaited<Value, Failure>(
+        on turns: DiskTurns?, _ syncs: () throws(Failure) -> Value
+    ) throws(Failure) -> Value {
+        turns?.beginSync()
+        defer { turns?.endSync() }
+        return try syncs()
     }
 
     private func carryOut(_ effects: GroupCommit.Effects) {
@@ -174,8 +207,38 @@ final class FlushThread: @unchecked Sendable {
             for cell in effects.inline { cell.locked { $0.beginFlush() }?.startWriting() }
         }
         for cell in effects.inline {
-            flush(cell)
+            awaited(on: segmentTurns) { flush(cell) }
             completeStep()
+        }
+        for start in stride(from: 0, to: effects.together.count, by: Self.maxFlushedTogether) {
+            flushTogether(effects.together[start...].prefix(Self.maxFlushedTogether))
+        }
+    }
+
+    private func flushTogether(_ cells: ArraySlice<PartitionCell>) {
+        var wakes: [WaitTicket] = []
+        let skipped = awaited(on: segmentTurns) {
+            PartitionCell.flushTogether(cells, durability) { cell, result in
+                do throws(FileError) { wakes += try result.get() } catch {
+                    failed(cell.logDirectory, error)
+                }
+                completeStep()
+            }
+        }
+        wake(wakes)
+        for cell in skipped { flushConcurrently(cell) }
+    }
+
+    /// A stop writes the segments anyway, so it cancels the writes that have not begun.
+    private func write(_ writes: [GroupCommit.Write]) {
+        guard !writes.isEmpty else { return }
+        writer.submit { [self] state in
+            guard case .active = state else { return }
+            for write in writes {
+                do throws(FileError) { try write.cell.writeTail(releasing: write.releases) } catch {
+                    failed(write.cell.logDirectory, error)
+                }
+            }
         }
     }
 
@@ -196,7 +259,7 @@ final class FlushThread: @unchecked Sendable {
             guard case .active = state else { return }
             condition.withLock { jobs[id] = false }
             let token = beginSync()
-            flush(cell)
+            awaited(on: segmentTurns) { flush(cell) }
             syncs.end(token, now: clock.monotonicNs)
             let isWanted = condition.withLock { jobs.removeValue(forKey: id) }
             if isWanted == true { request([(cell, .required)]) }

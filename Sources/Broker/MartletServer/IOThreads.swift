@@ -3,6 +3,7 @@ import DequeModule
 import Foundation
 import NIOCore
 import NIOPosix
+import PosixFiles
 
 /// A resizable thread pool for blocking work (`num.io.threads`). It starts a thread only when work
 /// arrives while all others are busy.

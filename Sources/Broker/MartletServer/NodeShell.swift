@@ -141,7 +141,7 @@ final class NodeShell: @unchecked Sendable {
     /// Starts the flush threads, the controller's thread and, if there are stores, the tiering
     /// thread.
     func start(
-        _ controller: sending NodeController, _ directories: [String], _ stores: NodeStores?,
+        _ controller: sending NodeController, _ options: NodeOptions, _ stores: NodeStores?,
         _ intervals: MaintenanceIntervals
     ) {
         // Capture the log directories weakly to avoid a reference cycle: they own the logs, which
@@ -152,10 +152,13 @@ final class NodeShell: @unchecked Sendable {
             guard let self else { return }
             wake(environment.recordDescriptorFailure(now: Clock().now), except: nil)
         }
-        for directory in directories {
+        let online = controller.directories.online
+        for directory in options.logDirectories {
             flushers[directory] = FlushThread(
-                directory: directory, durability: view.settings.durability, pace: limits.flushPace,
-                fileSystem: environment.fileSystem, syncs: environment.syncs,
+                directory: directory,
+                journalPath: online.first { $0.path == directory }.flatMap(options.journalPath),
+                durability: view.settings.durability, pace: limits.flushPace,
+                environment: environment,
                 wake: { [self] in wake($0, except: nil) },
                 failed: { [self] in directoryFailed($0, $1) })
         }

@@ -148,7 +148,7 @@ public final class Server: Sendable {
         // Start monitoring first, so that metrics are available as soon as the node serves.
         let monitoring = Monitoring(
             configuration, shell, clients, security.certificates, denials, pool, group.next(), log)
-        shell.start(controller, options.logDirectories, stores, configuration.intervals)
+        shell.start(controller, options, stores, configuration.intervals)
         for channel in channels { acceptor.accept(on: channel) }
         do {
             if !options.isBroker { try clients.open() }

@@ -120,6 +120,7 @@ extension ServerConfiguration {
             },
             controllerListener: controllerListeners.first
                 ?? .init(name: config.controllerListenerNames.first ?? "", host: "", port: 0))
+        try node.placeJournals(in: config.listIfSet(.martletJournalDirs)?.map(absolute) ?? [])
         node.isBroker = config.isBroker
         node.isController = config.isController
         node.otherControllerListeners = Array(controllerListeners.dropFirst())
@@ -173,6 +174,7 @@ extension ServerConfiguration {
         limits.flushPace.intervalMs = config.number(.martletFlushIntervalMs)
         limits.flushPace.intervalBytes = Int(config.number(.martletFlushIntervalBytes))
         limits.flushPace.journalBytes = Int(config.number(.martletJournalMaxBytes))
+        limits.flushPace.tailBytes = Int(config.number(.martletJournalBufferBytes))
         limits.outstandingPerConnection = min(
             limits.outstandingPerConnection, Int(config.number(.queuedMaxRequests)))
     }
@@ -194,6 +196,37 @@ extension ServerConfiguration {
             intervals.initialDelay = interval(.logInitialTaskDelayMs)
         }
         intervals.cleaning = interval(.logCleanerBackoffMs)
+    }
+}
+
+extension NodeOptions {
+    /// Assigns the directories of `martlet.journal.dirs` to the log directories.
+    fileprivate mutating func placeJournals(in places: [String]) throws(NodeError) {
+        guard !places.isEmpty else { return }
+        guard places.count == 1 || places.count == logDirectories.count else {
+            throw NodeError(
+                "martlet.journal.dirs has \(places.count) directories, but log.dirs has "
+                    + "\(logDirectories.count); name one for all, or one for each")
+        }
+        for (index, directory) in logDirectories.enumerated() {
+            let place = places[index % places.count]
+            // Apache Kafka would not start beside it.
+            if let outer = logDirectories.first(where: { place.hasPrefix("\($0)/") }) {
+                throw NodeError(
+                    "martlet.journal.dirs has \(place), which is inside the log directory "
+                        + "\(outer); name a directory outside it")
+            }
+            // Creating it would hide a device that is not mounted.
+            var isDirectory = ObjCBool(false)
+            guard FileManager.default.fileExists(atPath: place, isDirectory: &isDirectory),
+                isDirectory.boolValue, FileManager.default.isWritableFile(atPath: place)
+            else {
+                throw NodeError(
+                    "martlet.journal.dirs has \(place), which is not a writable directory; mount "
+                        + "its device, or create it")
+            }
+            if place != directory { journalDirectories[directory] = place }
+        }
     }
 }
 

@@ -113,6 +113,40 @@ public final class PartitionCell: @unchecked Sendable {
         return try completeFlush(ticket.run(), durability: durability)
     }
 
+    /// Flushes partitions with as few requests to the disk as possible. Appends that arrive
+    /// meanwhile are left for the next flush. Blocks.
+    ///
+    /// - Parameter completed: receives each partition's error or its requests to wake.
+    /// - Returns: the partitions that were skipped, because another flush of them is running.
+    package static func flushTogether(
+        _ cells: some Sequence<PartitionCell>, _ durability: Durability,
+        completed: (PartitionCell, Result<[WaitTicket], FileError>) -> Void
+    ) -> [PartitionCell] {
+        var skipped: [PartitionCell] = []
+        var begun: [(cell: PartitionCell, ticket: FlushTicket)] = []
+        for cell in cells {
+            // Waiting for a lock while holding others could deadlock with another directory.
+            if !cell.flushLock.tryEnter() {
+                skipped.append(cell)
+            } else if let ticket = cell.locked({ $0.beginFlush() }) {
+                ticket.startWriting()
+                begun.append((cell, ticket))
+            } else {
+                cell.flushLock.leave()
+            }
+        }
+        // Once the last file is written, so are the others, and one write of the file system's own
+        // log covers the sizes of all.
+        for (cell, ticket) in begun.reversed() {
+            let result = Result { () throws(FileError) in
+                try cell.completeFlush(ticket.run(), durability: durability)
+            }
+            cell.flushLock.leave()
+            completed(cell, result)
+        }
+        return skipped
+    }
+
     /// Flushes the log if its manifest, which holds the log start offset, is out of date. Returns
     /// the requests to wake.
     package func flushManifest(_ durability: Durability) throws(FileError) -> [WaitTicket] {

@@ -147,6 +147,7 @@ extension PartitionLog {
             files.append(try fileSystem.open(SnapshotFiles.path(offset, in: directory), .create))
         }
         if active.size > 0 || unsynced.names { files.append(try active.file()) }
+        active.tail.secured()
         // Recovery compares the batches at gaps with their index entries.
         if hasUnrecordedGaps, active.size > 0, active.baseOffset < manifest.gaps.denseFrom {
             files.append(try active.loadedIndexes().offset.file.finish())

@@ -1,7 +1,7 @@
 public import KafkaWire
 
-/// A range of complete batches in a `.log` file. The file stays readable while the slice is held,
-/// even if its segment is deleted.
+/// A range of complete batches in a `.log` file, or in the memory that holds its end. It stays
+/// readable while the slice is held, even if its segment is deleted.
 public struct FileSlice: Sendable {
     public let file: any StorageFile
     public let position: Int
@@ -126,9 +126,7 @@ extension PartitionLog {
             let isExhausted =
                 following.map { $0.lastOffset >= end }
                 ?? (last.end == segment.size && order.isComplete)
-            let slice = FileSlice(
-                file: try segment.file(), position: first.position, count: last.end - first.position
-            )
+            let slice = try segment.slice(first.position..<last.end)
             found = index
             return LogRead(slice: slice, nextOffset: isExhausted ? min(end, order.end) : order.next)
         }

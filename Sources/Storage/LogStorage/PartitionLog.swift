@@ -66,6 +66,8 @@ public final class PartitionLog {
     var manifest: ManifestState
     var unsynced: UnsyncedFiles
     var journaled: JournaledAppends
+    /// Set while the journal makes the appends durable, so that their writes can wait (ADR 93).
+    var tailBudget: (any TailBudget)?
     var compaction: CompactionState
     var tier: TierState
     var moving = MovingState()

@@ -15,6 +15,8 @@ final class PosixFile: DiscardableFile {
     private let space: ReclaimableSpace
     private let isDiscardable = Atomic(false)
     private let wasDiscarded = Atomic(false)
+    /// Whether `read` and `sync` are background work.
+    private let isYielding = Atomic(false)
     private let dirty = Mutex(DirtyRange())
     /// The block at which a read has failed last, and until when it counts as unreadable.
     private let badBlock = Mutex<(Range<Int>, FileError, ContinuousClock.Instant)?>(nil)
@@ -67,8 +69,50 @@ final class PosixFile: DiscardableFile {
             message: "the cached file was discarded because a disk is full; free up disk space")
     }
 
+    func yieldToSyncs() { isYielding.store(true, ordering: .relaxed) }
+
+    /// Calls `transfer` with a range of the file: whole, or in chunks that take turns if syncs
+    /// contend for the disk. It returns the number of bytes transferred, and a short count ends the
+    /// work. Returns the total.
+    ///
+    /// - Parameter needsDisk: whether a chunk must wait for its turn.
+    private func inTurns(
+        _ range: Range<Int>, needsDisk: (Range<Int>) -> Bool = { _ in true },
+        _ transfer: (Range<Int>) throws(FileError) -> Int
+    ) throws(FileError) -> Int {
+        guard let turns = DiskTurns.of(descriptor: number.load(ordering: .relaxed)),
+            turns.isContended
+        else { return try transfer(range) }
+        var rest = range
+        while !rest.isEmpty {
+            let chunk = rest.prefix(DiskTurns.chunkBytes)
+            let count =
+                needsDisk(chunk)
+                ? try turns.inTurn { () throws(FileError) in try transfer(chunk) }
+                : try transfer(chunk)
+            rest = rest.dropFirst(count)
+            if count < chunk.count { break }
+        }
+        return range.count - rest.count
+    }
+
+    private func isOnlyOnDisk(_ range: Range<Int>) -> Bool {
+        mf_is_cached(number.load(ordering: .relaxed), Int64(range.lowerBound), range.count) != 1
+    }
+
     func read(
         at position: Int, into buffer: UnsafeMutableRawBufferPointer
+    ) throws(FileError) -> Int {
+        guard isYielding.load(ordering: .relaxed) else { return try fill(buffer, at: position) }
+        return try inTurns(position..<position + buffer.count, needsDisk: isOnlyOnDisk) {
+            chunk throws(FileError) in
+            let part = buffer[chunk.lowerBound - position..<chunk.upperBound - position]
+            return try fill(UnsafeMutableRawBufferPointer(rebasing: part), at: chunk.lowerBound)
+        }
+    }
+
+    private func fill(
+        _ buffer: UnsafeMutableRawBufferPointer, at position: Int
     ) throws(FileError) -> Int {
         let descriptor = number.load(ordering: .relaxed)
         var done = 0
@@ -112,7 +156,7 @@ final class PosixFile: DiscardableFile {
         let descriptor = number.load(ordering: .relaxed)
         guard let target = buffer.baseAddress else { return 0 }
         let count = retrying { cachedRead(descriptor, Int64(position), target, buffer.count) }
-        if count < 0, errno != EAGAIN { return try read(at: position, into: buffer) }
+        if count < 0, errno != EAGAIN { return try fill(buffer, at: position) }
         if count >= 0 { try checkNotDiscarded("read") }
         if count == buffer.count { return count }
         // A short read means the end of either the file or the cached data: Linux 5.9 and 5.10
@@ -136,7 +180,9 @@ final class PosixFile: DiscardableFile {
     }
 
     func prefetch(at position: Int, count: Int) throws(FileError) {
-        var done = mf_bring_in(number.load(ordering: .relaxed), Int64(position), count)
+        var done = try inTurns(position..<position + max(count, 0), needsDisk: isOnlyOnDisk) {
+            mf_bring_in(number.load(ordering: .relaxed), Int64($0.lowerBound), $0.count)
+        }
         guard done < count else { return }
         // Read the remainder to distinguish the end of the file from an I/O error.
         let scratch = UnsafeMutableRawBufferPointer.allocate(
@@ -145,7 +191,7 @@ final class PosixFile: DiscardableFile {
         while done < count {
             let part = UnsafeMutableRawBufferPointer(
                 rebasing: scratch[..<min(scratch.count, count - done)])
-            let read = try read(at: position + done, into: part)
+            let read = try fill(part, at: position + done)
             if read == 0 { return }
             done += read
         }
@@ -191,6 +237,17 @@ final class PosixFile: DiscardableFile {
 
     func sync() throws(FileError) {
         dirty.withLock { $0 = DirtyRange() }
+        if isYielding.load(ordering: .relaxed) {
+            _ = try inTurns(0..<size) { chunk throws(FileError) in
+                let descriptor = number.load(ordering: .relaxed)
+                let result = retrying {
+                    mf_write_range(descriptor, Int64(chunk.lowerBound), chunk.count)
+                }
+                // Without the call, the sync writes everything at once.
+                guard result == 0 || errno == ENOSYS else { throw FileError.current("sync", path) }
+                return chunk.count
+            }
+        }
         guard retrying({ fdatasync(number.load(ordering: .relaxed)) }) == 0 else {
             throw FileError.current("sync", path)
         }

@@ -13,6 +13,21 @@ import Testing
     }
 
     var maxInlineSnapshotProducers = LogConfig().maxInlineSnapshotProducers
+    var setup = JournalSetup()
+
+    @Test(arguments: Script.allCases) func recoversWithTailsInMemory(_ script: Script) throws {
+        var buffering = self
+        buffering.setup = JournalSetup(tails: TestBudget())
+        try buffering.recoversFromCrashAtAnyCall(script, journaled: true)
+    }
+
+    @Test(arguments: [Script.append, .restart])
+    func recoversWithTheJournalElsewhere(_ script: Script) throws {
+        var apart = self
+        apart.setup = .elsewhere
+        try apart.recoversFromCrashAtAnyCall(script, journaled: true)
+        try apart.recoversFromCrashDuringRecovery(script, journaled: true)
+    }
 
     @Test(arguments: [
         (Script.roll, true), (.transactions, false), (.truncate, false), (.delete, true),
@@ -38,7 +53,7 @@ import Testing
                 tally.add(cuts)
             })
         {}
-        #expect(tally.calls > 40, "the workload makes file system calls")
+        #expect(tally.calls > (setup.tails == nil ? 40 : 20), "the workload makes file system calls")
         tally.report("\(script)\(journaled ? ", journaled" : "")")
     }
 
@@ -114,7 +129,7 @@ import Testing
         var config = TestLog.config
         script.configure(&config)
         config.maxInlineSnapshotProducers = maxInlineSnapshotProducers
-        let workload = try CrashWorkload(files, config, journaled: journaled)
+        let workload = try CrashWorkload(files, config, journaled: journaled, setup)
         try workload.flush()
         files.fail(.init(after: count, isPermanent: true, partialBytes: .max))
         var fault: FileError?

@@ -17,13 +17,22 @@ final class CrashWorkload {
     private var generator = SplitMix64(seed: 1)
     private var discarded: [String] = []
     private var journal: Journal?
+    private let setup: JournalSetup
 
-    init(_ files: MemoryFileSystem, _ config: LogConfig, journaled: Bool = false) throws {
+    init(
+        _ files: MemoryFileSystem, _ config: LogConfig, journaled: Bool = false,
+        _ setup: JournalSetup = .init()
+    ) throws {
+        self.setup = setup
         self.files = files
         self.config = config
         expected.isCompacted = config.compact
         log = try TestLog.open(files, config, now: now)
-        if journaled { journal = .smallest(files, seed: generator.next()) }
+        if journaled { try startJournal() }
+    }
+
+    private func startJournal() throws {
+        journal = try setup.journal(files, maxBytes: Journal.minBytes, seed: generator.next())
     }
 
     /// The current log end offset.
@@ -57,6 +66,7 @@ final class CrashWorkload {
         expected.add(texts, at: log.logEndOffset, epoch, writer)
         try log.append(try testBatch(texts, by: writer), epoch: epoch, now: now)
         if journal != nil, generator.next() % 2 == 0 { try flush() }
+        if setup.tails != nil, generator.next() % 4 == 0 { try log.writeTail(releasing: true) }
     }
 
     func end(_ id: Int64, commit: Bool) throws {
@@ -147,8 +157,10 @@ final class CrashWorkload {
 
     /// Simulates a process crash and a restart.
     func restartAfterKill() throws {
+        // The workload's producers could not continue after the loss of unjournaled batches.
+        if setup.tails != nil { try flush() }
         log = try TestLog.open(files, config, now: now)
-        if journal != nil { journal = .smallest(files, seed: generator.next()) }
+        if journal != nil { try startJournal() }
         try flush()
     }
 }

@@ -12,7 +12,7 @@ import Testing
     init() throws {
         files = try TestLog.fileSystem()
         var config = TestLog.config
-        config.segmentBytes = 4 * LogSegment.maxUnwrittenBytes
+        config.segmentBytes = 4 * SegmentTail.maxUnbudgetedBytes
         log = try TestLog.open(files, config)
     }
 
@@ -79,10 +79,10 @@ import Testing
     }
 
     @Test(arguments: [0, 1]) func limitsDeferredBytes(beyond: Int) throws {
-        let sample = String(repeating: "x", count: LogSegment.maxUnwrittenBytes)
+        let sample = String(repeating: "x", count: SegmentTail.maxUnbudgetedBytes)
         let overhead = try testBatch([TestRecord(nil, sample)]).count - sample.count
         try appendDeferred(String(sample.dropFirst(overhead - beyond)))
-        #expect(log.sizeInBytes == LogSegment.maxUnwrittenBytes + beyond)
+        #expect(log.sizeInBytes == SegmentTail.maxUnbudgetedBytes + beyond)
         #expect(log.hasDeferredWrite == (beyond == 0))
     }
 

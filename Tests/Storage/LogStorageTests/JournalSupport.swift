@@ -1,13 +1,45 @@
 import KafkaWire
+import Synchronization
 import Testing
 
 @testable import LogStorage
 
-extension Journal {
-    static func smallest(_ files: MemoryFileSystem, seed: UInt64) -> Journal {
-        Journal(in: TestLog.root, maxBytes: minBytes, fileSystem: files, seed: seed)
+final class TestBudget: TailBudget {
+    private let limit: Int
+    private let used = Mutex(0)
+    var usedBytes: Int { used.withLock { $0 } }
+
+    init(_ limit: Int = 32 << 20) { self.limit = limit }
+
+    func take(_ bytes: Int) -> Bool {
+        used.withLock {
+            guard $0 + bytes <= limit else { return false }
+            $0 += bytes
+            return true
+        }
     }
 
+    func release(_ bytes: Int) { used.withLock { $0 -= bytes } }
+}
+
+/// How a test's journal is configured.
+struct JournalSetup {
+    static let elsewhere = JournalSetup(tails: TestBudget(), path: "/fast/martlet.journal-1")
+    var tails: TestBudget?
+    var path: String?
+
+    func journal(_ files: MemoryFileSystem, maxBytes: Int, seed: UInt64) throws -> Journal {
+        if let path, try files.status(SmallFile.parent(of: path)) == nil {
+            try files.createDirectory(SmallFile.parent(of: path))
+            try files.syncDirectory("/")
+        }
+        return Journal(
+            in: TestLog.root, elsewhere: path, maxBytes: maxBytes, tails: tails, fileSystem: files,
+            seed: seed)
+    }
+}
+
+extension Journal {
     /// Makes the logs durable as a flush thread does. Returns how many the journal accepted.
     @discardableResult
     func makeDurable(_ logs: [PartitionLog], isAlone: Bool = false) throws -> Int {
@@ -46,10 +78,10 @@ struct JournaledLogs {
     let logs: [PartitionLog]
     var log: PartitionLog { logs[0] }
 
-    init(count: Int32 = 1, maxBytes: Int = 16 << 20) throws {
+    init(count: Int32 = 1, maxBytes: Int = 16 << 20, _ setup: JournalSetup = .init()) throws {
         let files = try TestLog.fileSystem()
         self.files = files
-        journal = Journal(in: TestLog.root, maxBytes: maxBytes, fileSystem: files, seed: 1)
+        journal = try setup.journal(files, maxBytes: maxBytes, seed: 1)
         logs = try (0..<count).map { try Self.open(files, $0) }
         try #require(try write("first") == 0)
     }
@@ -78,6 +110,15 @@ struct JournaledLogs {
 extension PartitionLog {
     func append(_ value: String, epoch: Int32 = 1) throws {
         try append(testBatch([TestRecord(nil, value)]), epoch: epoch, mayDeferWrite: true)
+    }
+
+    /// Writes the tail as the writing thread does.
+    func writeTail(releasing: Bool) throws {
+        if let write = try beginTailWrite() {
+            try write.run()
+            complete(write)
+        }
+        if releasing { releaseTail() }
     }
 
     func values() throws -> [String?] { try allRecords().map { TestRecord($0).value } }

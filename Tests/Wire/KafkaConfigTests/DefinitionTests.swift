@@ -18,6 +18,7 @@ import Testing
                 "martlet.otlp.endpoint", "martlet.schema.compatibility.level",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",
                 "martlet.dynamic.configs.ignored", "martlet.share.memory.max",
+                "martlet.journal.buffer.bytes", "martlet.journal.dirs",
                 "martlet.journal.max.bytes", "martlet.links.deleted.topics",
             ])
     }

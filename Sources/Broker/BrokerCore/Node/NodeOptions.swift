@@ -38,6 +38,8 @@ public struct NodeOptions: Sendable {
     public var logDirectories: [String]
     /// `metadata.log.dir`; the first log directory when not set.
     public var metadataDirectory: String
+    /// `martlet.journal.dirs`, by log directory.
+    package var journalDirectories: [String: String] = [:]
     /// The addresses advertised to clients (`advertised.listeners`).
     public var listeners: [Listener]
     /// The first of `controller.listener.names`, through which other nodes reach this controller.
@@ -83,6 +85,14 @@ extension NodeOptions {
         guard let quorum else { return true }
         let others = quorum.staticVoters.ids.contains { $0 != nodeID }
         return isController && !others && quorum.bootstrap.isEmpty
+    }
+
+    /// Returns the path for new journals of a log directory, if it is outside that directory.
+    package func journalPath(of directory: LogDirectory) -> String? {
+        guard let place = journalDirectories[directory.path], let id = directory.id else {
+            return nil
+        }
+        return JournalSite.path(in: place, for: id)
     }
 
     /// The configured metadata quorum settings or, without any, settings with this node as the only

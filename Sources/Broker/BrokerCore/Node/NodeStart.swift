@@ -110,21 +110,21 @@ public enum NodeStart {
         _ directories: inout LogDirectories, _ options: NodeOptions, _ environment: NodeEnvironment
     ) throws(NodeError) -> [JournalReplay.Result] {
         var results: [JournalReplay.Result] = []
-        for path in directories.online.map(\.path) {
+        for directory in directories.online {
+            let path = directory.path
             do throws(LogDirectoryError) {
                 let online = directories.online.map(\.path)
                 guard
                     let result = try JournalReplay.run(
-                        in: path, among: online, environment.fileSystem)
+                        in: path, among: online, elsewhere: options.journalPath(of: directory),
+                        environment.fileSystem)
                 else { continue }
                 results.append(result)
                 for event in result.events(in: path) {
                     environment.report(.recovery(.journal(event)))
                 }
             } catch {
-                let reason =
-                    "cannot replay the journal of \(path): \(error). Fix the cause, but "
-                    + "do not delete the journal, which may hold acknowledged records"
+                let reason = JournalReplay.describe(error, in: path)
                 guard path != options.metadataDirectory, directories.online.count > 1 else {
                     throw NodeError(reason)
                 }

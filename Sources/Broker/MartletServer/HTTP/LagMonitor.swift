@@ -2,6 +2,7 @@ import BrokerCore
 import BrokerMetrics
 import KafkaWire
 import NIOConcurrencyHelpers
+import PosixFiles
 
 /// Runs `GroupLags` for scrapes and for the maintenance thread, and sends its queries through an
 /// event loop.

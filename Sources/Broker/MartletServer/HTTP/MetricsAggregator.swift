@@ -3,6 +3,7 @@ import BrokerMetrics
 import ClusterPeers
 import KafkaWire
 import NIOConcurrencyHelpers
+import PosixFiles
 
 /// Aggregates the metrics of a node's threads. They report only when a scrape requests it, so
 /// metrics wake no thread of a node that is not monitored.

@@ -1,3 +1,5 @@
+import PosixFiles
+
 /// Throttles the combined I/O of all cleaners to `log.cleaner.io.max.bytes.per.second`. The limit
 /// may change while a cleaner is waiting.
 final class CleanerThrottle: @unchecked Sendable {

@@ -1,6 +1,7 @@
 import Foundation
 import NIOConcurrencyHelpers
 import NIOCore
+import PosixFiles
 import Synchronization
 
 /// Runs a node's maintenance tasks when they are due, and sleeps otherwise. Work that accesses the

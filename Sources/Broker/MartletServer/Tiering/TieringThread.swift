@@ -2,6 +2,7 @@ import BrokerCore
 import Foundation
 import KafkaWire
 import NIOConcurrencyHelpers
+import PosixFiles
 import RemoteLog
 import TieredStorage
 

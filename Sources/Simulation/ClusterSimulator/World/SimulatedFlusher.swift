@@ -50,10 +50,20 @@ final class SimulatedFlusher {
         pace.journalBytes = [0, 1, 1, 4, 4, 16, 16, 16][Int(world.draw(0...7))] * Journal.minBytes
         pace.checkpointMs = [100, 2000, 30_000][Int(world.draw(0...2))]
         directories = NodeProcess.directories(world.options.changes.directories).map {
-            Directory(
+            let seed = world.random.next()
+            pace.tailBytes = [0, 8 << 10, 1 << 20, 1 << 20][Int(seed % 4)]
+            // Simulated loads are light, so that only these thresholds ever find a disk saturated.
+            pace.saturation = DiskSaturation.Limits()
+            if seed / 4 % 3 == 0 {
+                pace.saturation.windowNs = 1000
+                pace.saturation.busyShare = 0
+                pace.saturation.roundNs = 0
+                pace.saturation.roundBytes = 0
+            }
+            return Directory(
                 GroupCommit(
                     directory: $0, durability: durability, pace: pace, fileSystem: node.disk,
-                    seed: world.random.next()))
+                    lock: NoLock(), seed: seed))
         }
     }
 
@@ -90,7 +100,9 @@ final class SimulatedFlusher {
     // MARK: Journal
 
     private func wakeUp(_ directory: Directory) {
-        let next = min(directory.schedule.nextDue ?? .max, directory.commits.nextDue ?? .max)
+        let commits = directory.commits
+        let next = min(
+            directory.schedule.nextDue ?? .max, commits.nextDue ?? .max, commits.nextWrite ?? .max)
         let due = max(next, now)
         guard !directory.isCommitting, due < directory.wakesAt else { return }
         directory.wakesAt = due
@@ -115,10 +127,24 @@ final class SimulatedFlusher {
         commit(directory.schedule.takeDue(now: now)[...], in: directory, began: now)
     }
 
+    /// Writes segments after a delay, in which the process may end.
+    private func write(_ writes: [GroupCommit.Write]) {
+        guard !writes.isEmpty else { return }
+        afterSync { [self] in
+            for write in writes {
+                do throws(FileError) { try write.cell.writeTail(releasing: write.releases) } catch {
+                    failed(write.cell.logDirectory, error)
+                }
+            }
+        }
+    }
+
     private func commit(_ cells: ArraySlice<PartitionCell>, in directory: Directory, began: Int64) {
         guard !cells.isEmpty else {
             directory.isCommitting = false
-            directory.schedule.finished(began: began, now: now)
+            let pause = began < now ? directory.commits.endRound(began: began, now: now) : 0
+            directory.schedule.finished(began: began, now: now, pause: pause)
+            write(directory.commits.takeWrites(now: now))
             return wakeUp(directory)
         }
         var rest = cells
@@ -152,7 +178,7 @@ final class SimulatedFlusher {
 
     private func carryOut(_ effects: GroupCommit.Effects, stallUs: Int64 = 0) {
         wake(effects.wakes)
-        flush(effects.inline + effects.concurrent, stallUs: stallUs)
+        flush(effects.inline + effects.together + effects.concurrent, stallUs: stallUs)
         guard !effects.background.isEmpty else { return }
         afterSync(stallUs: world.draw(0...500_000)) { [self] in flush(effects.background) }
     }

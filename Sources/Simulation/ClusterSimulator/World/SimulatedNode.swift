@@ -5,7 +5,7 @@ import PartitionCells
 import TieredStorage
 
 /// A no-op lock for the single-threaded simulation.
-private final class NoLock: PartitionLock {
+final class NoLock: PartitionLock {
     func enter() {}
     func leave() {}
 }

@@ -11,6 +11,10 @@
 // Starts writeback of a file's dirty pages, without waiting for it.
 void mf_start_writing(int file);
 
+// Writes the dirty pages of a range and waits for them, without making them durable. Returns -1
+// after an error, which a later sync of this descriptor does not report again.
+int mf_write_range(int file, int64_t position, size_t count);
+
 // Stops reads from updating the file's access time, if the process owns the file.
 void mf_skip_access_times(int file);
 

@@ -34,7 +34,8 @@ extension PartitionLog {
     ///   - check: the verification that transactional records must pass.
     ///   - transactionVersion: the version used by the coordinator that writes markers (KIP-890).
     ///   - mayDeferWrite: whether small batches may stay in memory until `writeDeferred`, a read, a
-    ///     flush or another write. They are lost if the process exits first.
+    ///     flush or another write. They are lost if the process exits first. A log with a
+    ///     `tailBudget` may keep them in any case.
     public func append(
         _ batches: inout MutableRawSpan, origin: AppendOrigin, leaderEpoch: LeaderEpoch,
         now: Int64, check: TransactionCheck = .none, transactionVersion: Int16 = 0,
@@ -94,14 +95,6 @@ extension PartitionLog {
             .policyViolation,
             "the topic \(topicPartition.topic) is read-only, because it serves another cluster's "
                 + "topic (martlet.remote.source.topic). Produce to that cluster instead")
-    }
-
-    /// Whether any appended batches have not yet been written to the file.
-    public var hasDeferredWrite: Bool { active.hasUnwritten }
-
-    /// Writes the deferred batches. They still count as appended if the write fails.
-    public func writeDeferred() throws(FileError) {
-        if !isRetired { try active.writeDeferred() }
     }
 
     private func appendInPlace(
@@ -309,7 +302,7 @@ extension PartitionLog {
             let rolled = try rollIfNeeded(
                 bytes.byteCount, at: segmentBase, nextOffset - 1, staged.maxTimestamp, now)
             if staged.producers.hasAbort { try active.prepareForAbort() }
-            try active.append(bytes, mayDefer: mayDefer, isIntact: &isIntact)
+            try active.append(bytes, mayDefer: mayDefer, budget: tailBudget, isIntact: &isIntact)
             isIntact = false
             offsets.appended(bytes: bytes.byteCount, upTo: nextOffset)
             for aborted in staged.producers.commit(to: &producers)

@@ -41,6 +41,7 @@ extension PartitionLog {
             "a segment with this base offset already exists")
         if active.size > 0 {
             try active.writeDeferred()
+            active.tail.release()
             try active.noteEnd(at: baseOffset)
             try active.finishIndexes()
             try writeSnapshot(at: logEndOffset)

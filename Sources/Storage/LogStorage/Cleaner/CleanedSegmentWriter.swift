@@ -55,7 +55,9 @@ final class CleanedSegmentWriter {
         try writePending()
         try segment.noteEnd(at: end)
         for index in try segment.finishIndexes() { try index.sync() }
-        try segment.file().sync()
+        let file = try segment.file()
+        file.yieldToSyncs()
+        try file.sync()
         // All directory entries must be durable before the first rename. Otherwise a power failure
         // could leave an incomplete set of `swap` files that recovery cannot detect.
         try fileSystem.syncDirectory(segment.directory)

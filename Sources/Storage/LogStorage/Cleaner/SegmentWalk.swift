@@ -34,6 +34,7 @@ struct SegmentWalk {
         self.order = order
         let path = self.path
         file = try CleanerWork.io { () throws(FileError) in try fileSystem.open(path, .read) }
+        file.yieldToSyncs()
         shifts = try CleanerWork.io { () throws(FileError) in
             ShiftCheck(try OffsetIndex(ofSegment: segment.baseOffset, in: directory, fileSystem))
         }

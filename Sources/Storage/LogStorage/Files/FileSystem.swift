@@ -121,6 +121,9 @@ public protocol StorageFile: AnyObject, Sendable {
     /// Hints that reads and writes should not use the page cache, and that they are aligned to 4096
     /// bytes in memory, position and size.
     func bypassCache()
+    /// Hints that `read` and `sync` are background work from now on. Like every `prefetch`, they
+    /// then let the syncs that requests wait for go first, so the caller must hold no log's lock.
+    func yieldToSyncs()
     var size: Int { get throws(FileError) }
     /// Closes the file immediately. Every later call fails.
     func close()
@@ -131,6 +134,8 @@ public protocol StorageFile: AnyObject, Sendable {
 extension StorageFile {
     /// Does nothing by default.
     public func bypassCache() {}
+    /// Does nothing by default.
+    public func yieldToSyncs() {}
 }
 
 extension FileSystem {

@@ -17,6 +17,9 @@ package final class Journal {
     /// The same limit for a log that would not share the journal's sync.
     static let maxLoneAppendBytes = 32 << 10
 
+    /// The same limit while the disk is saturated.
+    static let maxSaturatedAppendBytes = 8 << 10
+
     /// The result of `stage`.
     package enum Staging {
         case staged(JournalTicket)
@@ -28,7 +31,8 @@ package final class Journal {
         case ineligible
     }
 
-    private let directory: String
+    private let site: JournalSite
+    private let tails: (any TailBudget)?
     private let fileSystem: any FileSystem
     private let maxBytes: Int
     private let chunkBytes: Int
@@ -46,13 +50,24 @@ package final class Journal {
     package private(set) var isReplaced = false
     /// The total size of the committed frames.
     package private(set) var committedBytes = 0
+    /// The total size of the batches that `stage` has accepted or bypassed.
+    package private(set) var offeredBytes = 0
+    /// Whether the disk lacks the bandwidth to write batches twice, so that most are bypassed.
+    package var isSaturated = false
 
     /// Creates a journal without touching the disk. `JournalReplay` must have run.
     ///
-    /// - Parameter maxBytes: the largest size of the file, at least `minBytes`.
-    package init(in directory: String, maxBytes: Int, fileSystem: any FileSystem, seed: UInt64) {
+    /// - Parameters:
+    ///   - elsewhere: the path of the file, if it is not in the log directory.
+    ///   - maxBytes: the largest size of the file, at least `minBytes`.
+    ///   - tails: the memory for batches that their segments lack. Without it, `stage` writes them.
+    package init(
+        in directory: String, elsewhere: String? = nil, maxBytes: Int,
+        tails: (any TailBudget)? = nil, fileSystem: any FileSystem, seed: UInt64
+    ) {
         precondition(maxBytes >= Self.minBytes, "the journal is too small")
-        self.directory = directory
+        site = JournalSite(directory, elsewhere: elsewhere)
+        self.tails = tails
         self.maxBytes = maxBytes
         self.fileSystem = fileSystem
         chunkBytes = min(maxBytes / Self.minBytes * 2 * JournalFrame.blockBytes, Self.maxChunkBytes)
@@ -60,7 +75,6 @@ package final class Journal {
         random = SplitMix64(seed: seed)
     }
 
-    private var path: String { SmallFile.path(directory, Self.fileName) }
     /// Whether the file exists.
     package var isOpen: Bool { file != nil }
     /// The share of the journal that is in use, from 0 to 1.
@@ -74,8 +88,9 @@ package final class Journal {
 
     // MARK: Appends
 
-    /// Writes the batches of `log` that are not durable to their segment, and copies them to the
-    /// next frame. The caller holds the log's lock. An I/O error fails the log.
+    /// Copies the batches of `log` that are not durable to the next frame. The caller holds the
+    /// log's lock, and must see to the write of its tail if it `holdsTail`. An I/O error fails the
+    /// log.
     ///
     /// - Parameter isAlone: whether no other log is waiting for a sync.
     package func stage(_ log: PartitionLog, isAlone: Bool) -> Staging {
@@ -84,15 +99,25 @@ package final class Journal {
         let size = pending.bytes + pending.segments * log.journalEntryBytes
         let isCheaper =
             !isOpen || pending.bytes > max(Self.maxLoneAppendBytes, log.journaled.unsyncedBytes)
-        guard pending.bytes <= Self.maxAppendBytes, JournalFrame.headerBytes + size <= frameBytes,
-            !(isAlone && isCheaper)
-        else { return .bypassed }
+        guard pending.bytes <= (isSaturated ? Self.maxSaturatedAppendBytes : Self.maxAppendBytes),
+            JournalFrame.headerBytes + size <= frameBytes, !(isAlone && isCheaper)
+        else {
+            // On a saturated disk, a sync must not be prolonged by the appends that follow it.
+            log.tailBudget = isSaturated ? tails : nil
+            offeredBytes += pending.bytes
+            return .bypassed
+        }
         let frame = frame ?? JournalFrameWriter(capacity: frameBytes + JournalFile.maxFillBytes)
         self.frame = frame
         guard frame.count + size <= frameBytes else { return .frameIsFull }
         let start = frame.count
         do throws(FileError) {
-            if let ticket = try log.copy(pending, to: frame) { return .staged(ticket) }
+            if let ticket = try log.copy(pending, to: frame) {
+                if tails == nil { try log.writeDeferred() }
+                if log.tailBudget == nil { log.tailBudget = tails }
+                offeredBytes += pending.bytes
+                return .staged(ticket)
+            }
         } catch {
             log.markFailed(error)
         }
@@ -122,15 +147,7 @@ package final class Journal {
 
     private func append(_ frame: JournalFrameWriter) throws(FileError) -> Bool {
         do throws(FileError) {
-            if file == nil, mayGrow(to: chunkBytes) {
-                try Self.checkOwner(self, in: directory, fileSystem)
-                let created = try fileSystem.open(path, .create)
-                if try created.size > 0 { try created.truncate(to: 0) }
-                if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
-                created.bypassCache()
-                let id = Int64(bitPattern: random.next())
-                file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
-            }
+            if file == nil, mayGrow(to: chunkBytes) { file = try create() }
             return try file?.append(frame, mayGrow: mayGrow) ?? false
         } catch {
             if error.isOutOfDescriptors { return false }
@@ -139,17 +156,33 @@ package final class Journal {
         }
     }
 
+    private func create() throws(FileError) -> JournalFile {
+        try Self.checkOwner(self, of: site, fileSystem)
+        try site.withdraw(fileSystem)
+        let created = try fileSystem.open(site.path, .create)
+        if try created.size > 0 { try created.truncate(to: 0) }
+        if !PlantedBug.unnamedJournal.isPlanted {
+            try fileSystem.syncDirectory(SmallFile.parent(of: site.path))
+        }
+        created.bypassCache()
+        let file = try JournalFile(
+            created, id: Int64(bitPattern: random.next()), chunkBytes: chunkBytes)
+        try site.announce(id: file.id, holdsOnlyCopies: tails != nil, fileSystem)
+        return file
+    }
+
     /// The journal takes at most a fifth of the space that the logs have left.
     private func mayGrow(to bytes: Int) -> Bool {
-        bytes <= maxBytes && fileSystem.space(of: directory)?.usable ?? .max > 4 * bytes
+        bytes <= maxBytes
+            && fileSystem.space(of: SmallFile.parent(of: site.path))?.usable ?? .max > 4 * bytes
     }
 
     // MARK: Checkpoints
 
     /// Starts a checkpoint of all committed frames. A file that was deleted is created again.
     package func beginCheckpoint() throws(FileError) {
-        if try fileSystem.status(path) == nil { file = nil }
-        do throws(FileError) { try Self.checkOwner(self, in: directory, fileSystem) } catch {
+        if try fileSystem.status(site.path) == nil { file = nil }
+        do throws(FileError) { try Self.checkOwner(self, of: site, fileSystem) } catch {
             // The check is repeated before the file is removed.
             if !error.isOutOfDescriptors { throw error }
         }
@@ -165,33 +198,35 @@ package final class Journal {
     /// Frees the file and the memory until the next append. A checkpoint must cover all frames.
     package func close() throws(FileError) {
         precondition(liveBytes == 0, "the journal has records that are not synced elsewhere")
-        try Self.checkOwner(self, in: directory, fileSystem)
+        try Self.checkOwner(self, of: site, fileSystem)
         file = nil
         frame = nil
-        try Self.remove(in: directory, fileSystem)
+        try site.remove(fileSystem)
     }
 
     /// Throws if the directory's file may have entries that `journal` did not write, because an
     /// operator has put it there since startup. Only the next replay can judge them.
     private static func checkOwner(
-        _ journal: Journal?, in directory: String, _ fileSystem: any FileSystem
+        _ journal: Journal?, of site: JournalSite, _ fileSystem: any FileSystem
     ) throws(FileError) {
-        let path = SmallFile.path(directory, fileName)
-        // The first block never has entries.
-        guard try fileSystem.status(path)?.size ?? 0 > JournalFrame.blockBytes else { return }
-        if let id = journal?.file?.id {
-            let start = try fileSystem.open(path, .read)
-                .readBytes(at: 0, count: JournalFrame.headerBytes)
-            if JournalFrame.header(start)?.fileID == id { return }
+        for path in site.isElsewhere ? [site.path, site.ownPath] : [site.path] {
+            // The first block never has entries.
+            guard try fileSystem.status(path)?.size ?? 0 > JournalFrame.blockBytes else { continue }
+            if let id = journal?.file?.id {
+                let start = try fileSystem.open(path, .read)
+                    .readBytes(at: 0, count: JournalFrame.headerBytes)
+                if JournalFrame.header(start)?.fileID == id { continue }
+            }
+            throw disown(journal, at: path, because: "the file was added or replaced after startup")
         }
-        throw disown(journal, at: path, because: "the file was added or replaced after startup")
     }
 
     /// Throws unless a shutdown may remove the directory's file. The error is never transient.
     package static func checkRemovable(
         _ journal: Journal?, in directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) {
-        do throws(FileError) { try checkOwner(journal, in: directory, fileSystem) } catch {
+        let site = journal?.site ?? JournalSite(directory)
+        do throws(FileError) { try checkOwner(journal, of: site, fileSystem) } catch {
             guard error.isOutOfDescriptors else { throw error }
             throw disown(journal, at: error.path, because: "its writer is unknown: \(error)")
         }
@@ -210,10 +245,7 @@ package final class Journal {
     /// Durably removes a directory's journal, if it has one. All its logs must be flushed.
     package static func remove(in directory: String, _ fileSystem: any FileSystem) throws(FileError)
     {
-        let path = SmallFile.path(directory, fileName)
-        guard try fileSystem.status(path) != nil else { return }
-        try fileSystem.remove(path)
-        try fileSystem.syncDirectory(directory)
+        try JournalSite.find(in: directory, configured: nil, fileSystem).site.remove(fileSystem)
     }
 }
 

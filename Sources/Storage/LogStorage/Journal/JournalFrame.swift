@@ -30,6 +30,7 @@ struct JournalFrame {
     static let version: Int32 = 1
     /// The position of the first byte that the checksum covers.
     static let checkedFrom = 12
+    static let versionPosition = 24
 
     /// A random number for each file. It distinguishes frames from a producer's imitation, and from
     /// those of a deleted journal whose blocks a power failure has exposed.
@@ -53,20 +54,13 @@ struct JournalFrame {
     static func read(
         at position: Int, of file: any StorageFile, fileID: Int64?, path: String
     ) throws(LogDirectoryError) -> JournalFrame? {
-        let bytes: [UInt8]
+        let found: (fileID: Int64, bytes: [UInt8])?
         do throws(FileError) {
-            guard let header = Self.header(try file.readBytes(at: position, count: headerBytes)),
-                header.fileID == fileID ?? header.fileID
-            else { return nil }
-            bytes = try file.readBytes(at: position, count: header.length)
-            guard bytes.count == header.length else { return nil }
-            // Bytes have no padding.
-            let span = unsafe bytes.span.bytes
-            guard CRC32C.checksum(span.extracting(checkedFrom..<bytes.count)) == header.checksum
-            else { return nil }
+            found = try intactBytes(at: position, of: file, fileID: fileID)
         } catch {
             throw .io(error)
         }
+        guard let bytes = found?.bytes else { return nil }
         guard let frame = try? JournalFrame(bytes) else {
             throw .corrupt(
                 path: path,
@@ -74,6 +68,21 @@ struct JournalFrame {
                     + "the version of Martlet that wrote it")
         }
         return frame
+    }
+
+    /// Like `read`, but returns the frame's bytes, whatever its version.
+    static func intactBytes(
+        at position: Int, of file: any StorageFile, fileID: Int64?
+    ) throws(FileError) -> (fileID: Int64, bytes: [UInt8])? {
+        guard let header = Self.header(try file.readBytes(at: position, count: headerBytes)),
+            header.fileID == fileID ?? header.fileID
+        else { return nil }
+        let bytes = try file.readBytes(at: position, count: header.length)
+        guard bytes.count == header.length else { return nil }
+        // Bytes have no padding.
+        let span = unsafe bytes.span.bytes
+        let checksum = CRC32C.checksum(span.extracting(checkedFrom..<bytes.count))
+        return checksum == header.checksum ? (header.fileID, bytes) : nil
     }
 
     /// Parses the start of a frame, without verifying its checksum.
@@ -142,12 +151,12 @@ struct JournalFrame {
         unsafe reserve(MemoryLayout<Value>.size).storeBytes(of: value.bigEndian, as: Value.self)
     }
 
-    /// Adds an entry, and copies the last batches of `segment` after writing them. Returns `false`
-    /// if its file lacks some; the caller must then reset `count`.
+    /// Adds an entry with the last batches of `segment`, which are read from its file only if they
+    /// are not in memory. Returns `false` if the file lacks some; the caller must reset `count`.
     func add(_ entry: JournalEntry, from segment: LogSegment) throws(FileError) -> Bool {
-        let name = entry.partition.topic.utf8
-        put(Int16(name.count))
-        unsafe reserve(name.count).copyBytes(from: name)
+        var name = entry.partition.topic
+        put(Int16(name.utf8.count))
+        name.withUTF8 { unsafe reserve($0.count).copyMemory(from: UnsafeRawBufferPointer($0)) }
         put(entry.partition.partition)
         put(entry.topicID.high)
         put(entry.topicID.low)
@@ -156,12 +165,17 @@ struct JournalFrame {
         put(entry.endOffset.rawValue)
         put(Int64(entry.position))
         put(UInt32(entry.count))
-        let deferred = segment.unwritten.suffix(entry.count)
-        let file = try segment.file()
-        let stored = entry.count - deferred.count
-        let read = try unsafe file.read(at: entry.position, into: reserve(stored))
-        unsafe reserve(deferred.count).copyBytes(from: deferred)
-        return read == stored
+        let kept = min(entry.count, segment.tail.count)
+        let stored = entry.count - kept
+        if stored > 0,
+            try unsafe segment.openFile().read(at: entry.position, into: reserve(stored)) < stored
+        {
+            return false
+        }
+        let block = segment.tail.file(withLast: kept)
+        unsafe block?.copy(from: entry.position + stored, into: reserve(kept))
+        segment.tail.secured()
+        return true
     }
 
     /// Completes the frame and writes it, followed by zeros up to `size` bytes.

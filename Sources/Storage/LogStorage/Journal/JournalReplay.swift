@@ -39,15 +39,26 @@ package struct JournalReplay {
     /// Replays the journal of `directory`, syncs the segments and removes the journal. Returns
     /// `nil` if there is none.
     ///
-    /// - Parameter directories: all log directories, because an operator may have moved a log.
+    /// - Parameters:
+    ///   - directories: all log directories, because an operator may have moved a log.
+    ///   - elsewhere: where the configuration places the journal, if not in `directory`.
+    /// - Throws: `inconsistent` if the directory shows that a journal is missing.
     package static func run(
-        in directory: String, among directories: [String], _ fileSystem: any FileSystem
+        in directory: String, among directories: [String], elsewhere: String? = nil,
+        _ fileSystem: any FileSystem
     ) throws(LogDirectoryError) -> Result? {
-        let path = SmallFile.path(directory, Journal.fileName)
+        let found = try io { () throws(FileError) in
+            try JournalSite.find(in: directory, configured: elsewhere, fileSystem)
+        }
+        let path = found.site.path
         guard let size = try io({ () throws(FileError) in try fileSystem.status(path)?.size })
-        else { return nil }
+        else {
+            guard !found.isRequired else { throw lost(path, "is missing") }
+            try io { () throws(FileError) in try found.site.withdraw(fileSystem) }
+            return nil
+        }
         let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
-        let (positions, missing) = try liveFrames(in: file, size: size, path: path)
+        let (positions, missing) = try liveFrames(in: file, size: size, found)
         var replay = JournalReplay(directories: [directory] + directories, fileSystem: fileSystem)
         for position in positions {
             guard let frame = try JournalFrame.read(at: position, of: file, fileID: nil, path: path)
@@ -56,8 +67,24 @@ package struct JournalReplay {
             }
             try io { () throws(FileError) in try replay.apply(frame) }
         }
-        try io { () throws(FileError) in try replay.finish(path, missingFrames: missing) }
+        try io { () throws(FileError) in try replay.finish(found.site, missingFrames: missing) }
         return replay.result
+    }
+
+    /// Returns the cause and the remedy of an error of `run`.
+    package static func describe(_ error: LogDirectoryError, in directory: String) -> String {
+        let cause = "cannot replay the journal of \(directory): \(error)"
+        if case .inconsistent = error { return cause }
+        return "\(cause). Fix the cause, but do not delete the journal, which may hold "
+            + "acknowledged records"
+    }
+
+    private static func lost(_ path: String, _ problem: String) -> LogDirectoryError {
+        .inconsistent(
+            "\(path) \(problem), but the node did not stop cleanly. Mount its device, or put the "
+                + "file back. Only if it is lost for good, put an empty file in its place: the "
+                + "node then starts without the last records, which only other replicas can restore"
+        )
     }
 
     private static func io<T>(_ body: () throws(FileError) -> T) throws(LogDirectoryError) -> T {
@@ -67,8 +94,9 @@ package struct JournalReplay {
     /// Returns the positions of the frames that no checkpoint covers, oldest first, and the number
     /// of such frames that are missing. A torn frame has no successor, so it does not count.
     private static func liveFrames(
-        in file: any StorageFile, size: Int, path: String
+        in file: any StorageFile, size: Int, _ found: JournalSite.Found
     ) throws(LogDirectoryError) -> (positions: [Int], missing: Int) {
+        let path = found.site.path
         var frames: [(sequence: Int64, position: Int)] = []
         var position = 0
         var firstLive = Int64(1)
@@ -76,6 +104,9 @@ package struct JournalReplay {
         while position < size {
             let frame = try JournalFrame.read(at: position, of: file, fileID: fileID, path: path)
             if let frame {
+                guard frame.fileID == found.id ?? frame.fileID else {
+                    throw lost(path, "is another journal than the one that the node last wrote")
+                }
                 fileID = frame.fileID
                 frames.append((frame.sequence, position))
                 firstLive = max(firstLive, frame.firstLive)
@@ -83,7 +114,7 @@ package struct JournalReplay {
             position += JournalFrame.padded(frame?.bytes.count ?? 1)
         }
         // The first block is synced before any other is written.
-        if frames.isEmpty, size > JournalFrame.blockBytes { return ([], 1) }
+        if frames.isEmpty, size > JournalFrame.blockBytes || found.isRequired { return ([], 1) }
         let live = frames.filter { $0.sequence >= firstLive }.sorted(by: <)
         let expected = live.last.map { Int($0.sequence - firstLive) + 1 } ?? 0
         return (live.map(\.position), expected - Set(live.map(\.sequence)).count)
@@ -191,7 +222,7 @@ package struct JournalReplay {
         written.insert(path)
     }
 
-    private mutating func finish(_ journal: String, missingFrames: Int) throws(FileError) {
+    private mutating func finish(_ site: JournalSite, missingFrames: Int) throws(FileError) {
         sometimes(.journalReplayed, when: result.bytes > 0)
         let paths = written.sorted()
         for path in paths { try file(path).startWriting() }
@@ -199,14 +230,8 @@ package struct JournalReplay {
         for parent in changed.sorted() { try fileSystem.syncDirectory(parent) }
         result.logs = Set(paths.map(SmallFile.parent)).count - setAside.count
         result.setAside = setAside.sorted { $0.key < $1.key }.compactMap(\.value.result)
-        let directory = SmallFile.parent(of: journal)
-        guard missingFrames > 0 else { return try Journal.remove(in: directory, fileSystem) }
-        var number = 1
-        while try fileSystem.status("\(journal).damaged-\(number)") != nil { number += 1 }
-        let kept = "\(journal).damaged-\(number)"
-        try fileSystem.rename(journal, to: kept)
-        try fileSystem.syncDirectory(directory)
-        result.damage = (missingFrames, kept)
+        guard missingFrames > 0 else { return try site.remove(fileSystem) }
+        result.damage = (missingFrames, try site.keepAsDamaged(fileSystem))
     }
 }
 

@@ -79,6 +79,8 @@ package struct JournalTicket {
     /// Whether the log should be flushed soon, because a segment has rolled or its leader epochs
     /// or its manifest have changed. No request needs to wait for that.
     package let wantsFlush: Bool
+    /// Whether the log has gathered enough batches for a `TailWrite`.
+    package let wantsWrite: Bool
     fileprivate let log: LogIdentity
     fileprivate let generation: Int
     fileprivate let appendedBytes: Int
@@ -137,8 +139,8 @@ extension PartitionLog {
         }
         let wantsFlush = (manifest.isUnsynced || epochs.isUnsynced) && journaled.requestFlush()
         return JournalTicket(
-            endOffset: logEndOffset, wantsFlush: wantsFlush, log: identity,
-            generation: unsynced.generation, appendedBytes: appendedBytes)
+            endOffset: logEndOffset, wantsFlush: wantsFlush, wantsWrite: active.tail.requestWrite(),
+            log: identity, generation: unsynced.generation, appendedBytes: appendedBytes)
     }
 
     /// Records that the ticket's frame is durable, unless the log was truncated or replaced since.

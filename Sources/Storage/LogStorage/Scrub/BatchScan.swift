@@ -33,7 +33,7 @@ package final class BatchScan {
         order = log.order(ofSegment: index)
         maxBatchBytes = max(log.config.maxMessageBytes, UncachedReader.maxLegacyBytes)
         reader = UncachedReader(
-            segment.path(.log), written: segment.size - segment.unwritten.count,
+            segment.path(.log), written: segment.size - segment.tail.unwrittenCount,
             tail: segment.unwritten, in: log.fileSystem)
     }
 

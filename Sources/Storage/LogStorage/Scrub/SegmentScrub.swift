@@ -66,7 +66,7 @@ package final class SegmentScrub {
         logStart = log.logStartOffset
         isClosed = segment !== log.active
         reader = UncachedReader(
-            segment.path(.log), written: segment.size - segment.unwritten.count,
+            segment.path(.log), written: segment.size - segment.tail.unwrittenCount,
             tail: segment.unwritten, in: log.fileSystem)
         lookups = LookupIndexCheck(segment)
         transactions = TransactionIndexCheck(segment, after: history, logStart: logStart)

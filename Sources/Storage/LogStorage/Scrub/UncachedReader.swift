@@ -134,6 +134,7 @@ final class UncachedReader {
         if let file { return file }
         let opened = try fileSystem.open(path, .read)
         opened.bypassCache()
+        opened.yieldToSyncs()
         file = opened
         return opened
     }

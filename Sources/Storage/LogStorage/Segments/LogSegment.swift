@@ -14,7 +14,7 @@ final class LogSegment {
     private(set) var directory: String
     private(set) var state: SegmentFileName.State
     let fileSystem: any FileSystem
-    /// The size of all batches in bytes: the `.log` file plus `unwritten`.
+    /// The size of all batches in bytes: the `.log` file plus those that only `tail` has.
     private(set) var size: Int
     /// The position below which bytes may have come from the disk instead of from an append.
     private(set) var storedBytes: Int
@@ -29,11 +29,7 @@ final class LogSegment {
     private var bytesSinceIndexEntry = 0
     var indexer = OffsetIndexer()
     private(set) var log: (any StorageFile)?
-    /// The last batches, whose write was deferred (ADR 23).
-    private(set) var unwritten: [UInt8] = []
-    /// The maximum size of `unwritten` in bytes. Copying more would cost more than the system calls
-    /// it saves.
-    static let maxUnwrittenBytes = 16_384
+    var tail = SegmentTail()
     private(set) var recent = RecentBatches()
     var upcoming = UpcomingBatches()
     private(set) var indexes: Indexes?
@@ -125,21 +121,8 @@ final class LogSegment {
         return try openFile()
     }
 
-    var hasUnwritten: Bool { !unwritten.isEmpty }
-
-    /// Writes the deferred batches. After a failure, the next call writes the same bytes at the
-    /// same position.
-    func writeDeferred() throws(FileError) {
-        guard hasUnwritten else { return }
-        let file = try openFile()
-        let position = size - unwritten.count
-        let bytes = unwritten
-        // Bytes have no padding.
-        try unsafe file.write(bytes.span.bytes, at: position)
-        unwritten = []
-    }
-
-    private func openFile() throws(FileError) -> any StorageFile {
+    /// Returns the open `.log` file, which may lack the last batches.
+    func openFile() throws(FileError) -> any StorageFile {
         if let log { return log }
         let file = try fileSystem.open(path(.log), .readWrite)
         log = file
@@ -408,19 +391,23 @@ final class LogSegment {
     /// Appends and indexes batches. If the write fails, the file is truncated to its previous size,
     /// and `isIntact` reports whether that succeeded.
     ///
-    /// - Parameter mayDefer: whether small batches may stay in memory until the file is next used.
+    /// - Parameters:
+    ///   - mayDefer: whether small batches may stay in memory until the file is next used.
+    ///   - budget: if given, any batches that fit into it may.
     func append(
-        _ bytes: RawSpan, mayDefer: Bool = false, isIntact: inout Bool
+        _ bytes: RawSpan, mayDefer: Bool = false, budget: (any TailBudget)? = nil,
+        isIntact: inout Bool
     ) throws(FileError) {
         let indexes = try loadedIndexes()
         _ = try maxTimestamp()
         try makeIndexRoom(indexes)
         let start = size
-        if mayDefer, unwritten.count + bytes.byteCount <= Self.maxUnwrittenBytes {
-            unsafe bytes.withUnsafeBytes { unsafe unwritten.append(contentsOf: $0) }
-        } else {
-            try write(bytes, isIntact: &isIntact)
+        var isKept = (mayDefer || budget != nil) && tail.append(bytes, at: start, budget: budget)
+        if !isKept, budget != nil, hasUnwritten {
+            try writeDeferred()
+            isKept = tail.append(bytes, at: start, budget: budget)
         }
+        if !isKept { try write(bytes, isIntact: &isIntact) }
         size = start + bytes.byteCount
         isChanged = true
         var position = 0
@@ -441,6 +428,7 @@ final class LogSegment {
 
     private func write(_ bytes: RawSpan, isIntact: inout Bool) throws(FileError) {
         let file = try file()
+        tail.release()
         do throws(FileError) {
             try file.write(bytes, at: size)
         } catch {
@@ -471,6 +459,7 @@ final class LogSegment {
         if transactions.count > 0 { try transactions.truncate(to: offset) }
         if let found {
             let file = try file()
+            tail.release()
             try file.truncate(to: found.position)
             try file.sync()
             size = found.position
@@ -495,6 +484,7 @@ final class LogSegment {
     func cut(to validBytes: Int) throws(FileError) {
         forgetBatches()
         let file = try file()
+        tail.release()
         if try file.size != validBytes {
             try file.truncate(to: validBytes)
             try file.sync()

@@ -78,8 +78,9 @@ extension PartitionLog {
         let closed = closedSegment(at: index)
         let end = closed.offsets.upperBound
         func slice(_ kind: SegmentFileKind, _ count: Int) throws(FileError) -> FileSlice {
-            FileSlice(
-                file: try fileSystem.open(segment.path(kind), .read), position: 0, count: count)
+            let file = try fileSystem.open(segment.path(kind), .read)
+            file.yieldToSyncs()
+            return FileSlice(file: file, position: 0, count: count)
         }
         return try reading { () throws(FileError) in
             let timestamp = try segment.largestTimestamp()

@@ -39,6 +39,17 @@ extension BrokerConfigs {
             "With `martlet.durability=flushed`, the number of unsynced bytes in a partition that "
                 + "triggers an immediate sync."),
         implemented(
+            "martlet.journal.buffer.bytes", .long, "33554432", .between(0, 4_294_967_296), .low,
+            .readOnly,
+            "The memory of each log directory for journaled batches that are not written to their "
+                + "segments yet. With 0, batches are written there before they are acknowledged, "
+                + "so that Apache Kafka can open the directory after the node was killed."),
+        implemented(
+            "martlet.journal.dirs", .list, nil, .any, .low, .readOnly,
+            "Existing directories for the journals, usually on other devices: one for all log "
+                + "directories, or one for each in the order of `log.dirs`. By default, each "
+                + "journal is in its log directory."),
+        implemented(
             "martlet.journal.max.bytes", .long, "1073741824", .between(0, 4_294_967_296), .low,
             .readOnly,
             "With `martlet.durability=flushed`, the maximum size of each log directory's journal, "

@@ -205,6 +205,7 @@ extension ConfigKey<Int64> {
     public static var martletFlushIntervalBytes: Self { Self("martlet.flush.interval.bytes") }
     public static var martletFlushIntervalMs: Self { Self("martlet.flush.interval.ms") }
     public static var martletGatewayMemoryMax: Self { Self("martlet.gateway.memory.max") }
+    public static var martletJournalBufferBytes: Self { Self("martlet.journal.buffer.bytes") }
     public static var martletJournalMaxBytes: Self { Self("martlet.journal.max.bytes") }
     public static var martletOtlpIntervalMs: Self { Self("martlet.otlp.interval.ms") }
     public static var martletRemoteBackupIntervalMs: Self { Self("martlet.remote.backup.interval.ms") }
@@ -551,6 +552,7 @@ extension ConfigKey<[String]?> {
     public static var logDirs: Self { Self("log.dirs") }
     public static var martletGatewayAllowedOrigins: Self { Self("martlet.gateway.allowed.origins") }
     public static var martletInternalTopics: Self { Self("martlet.internal.topics") }
+    public static var martletJournalDirs: Self { Self("martlet.journal.dirs") }
     public static var martletLinksDeletedTopics: Self { Self("martlet.links.deleted.topics") }
     public static var martletRemoteGracePeriods: Self { Self("martlet.remote.grace.periods") }
     public static var martletRepairAcceptedLoss: Self { Self("martlet.repair.accepted.loss") }

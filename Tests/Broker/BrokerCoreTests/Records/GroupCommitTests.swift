@@ -12,6 +12,7 @@ import Testing
     private final class Unlocked: PartitionLock {
         func enter() {}
         func leave() {}
+        func tryEnter() -> Bool { true }
     }
 
     private static let interval = FlushPace().checkpointMs * 1_000_000
@@ -23,7 +24,8 @@ import Testing
         try files.createDirectory("/d")
         try files.syncDirectory("/")
         commits = GroupCommit(
-            directory: "/d", durability: .flushed, pace: FlushPace(), fileSystem: files, seed: 1)
+            directory: "/d", durability: .flushed, pace: FlushPace(), fileSystem: files,
+            lock: Unlocked(), seed: 1)
         cells = try (0..<Int32(3)).map {
             let replica = PartitionReplica(
                 log: try open($0, files), role: .leader(LeaderEpoch(0)), highWatermark: .zero)
@@ -45,7 +47,7 @@ import Testing
 
     /// Appends a record of each size to the partitions, and stages them.
     @discardableResult
-    private func stage(bytes: [Int] = [1, 1, 1], epoch: Int32 = 0) throws -> GroupCommit.Effects {
+    private func stage(bytes: [Int] = [1, 1, 1], epoch: Int32 = 0, now: Int64 = 0) throws -> GroupCommit.Effects {
         for (cell, count) in zip(cells, bytes) {
             var builder = RecordBatchBuilder(.init(compression: .none))
             builder.append(timestamp: 0, key: nil, value: [UInt8](repeating: 1, count: count))
@@ -57,7 +59,7 @@ import Testing
                 .append(&raw, origin: .client, leaderEpoch: LeaderEpoch(epoch), now: 0)
         }
         var round = cells[...]
-        return commits.stage(&round, now: 0)
+        return commits.stage(&round, now: now)
     }
 
     private var highWatermarks: [Int64] { cells.map { $0.locked { $0.highWatermark.rawValue } } }
@@ -86,6 +88,80 @@ import Testing
         #expect(try written(after: 1, atMs: 1000) == [])
         #expect(try written(after: 100_000, atMs: 1000) == [2])
         #expect(try written(after: 100_000, atMs: 1020) == [0])
+    }
+
+    @Test func writebackKeepsPaceWithLargeRounds() throws {
+        for ms in [0, 1, 2] as [Int64] {
+            try stage(bytes: [200_000, 200_000, 200_000])
+            _ = try commits.commit(now: ms * 1_000_000)
+        }
+        try stage()
+        #expect(try commits.commit(now: 20_000_000).writeback.count == 2)
+    }
+
+    /// Makes a record of each size durable at `ms`, and returns the writes that are due then.
+    private func writes(after bytes: [Int], atMs ms: Int64) throws -> [String] {
+        if !bytes.isEmpty { try stage(bytes: bytes, now: ms * 1_000_000) }
+        _ = try commits.commit(now: ms * 1_000_000)
+        return try commits.takeWrites(now: ms * 1_000_000).map {
+            try $0.cell.writeTail(releasing: $0.releases)
+            return "\($0.cell.topicPartition.partition)\($0.releases ? " released" : "")"
+        }
+    }
+
+    private func recordsInSegments() throws -> [Int64] {
+        let left = files.afterKill()
+        return try (0..<Int32(3)).map { try open($0, left).logEndOffset.rawValue }
+    }
+
+    @Test func segmentsAreWrittenOnceTheDirectoryIsQuiet() throws {
+        for ms in [0, 10] as [Int64] { #expect(try writes(after: [1, 1, 1], atMs: ms) == []) }
+        #expect(try highWatermarks == [3, 3, 3] && recordsInSegments() == [2, 2, 2])
+        #expect(commits.nextWrite == 60_000_000 && commits.tails?.usedBytes == 3 * 4096)
+        #expect(try writes(after: [], atMs: 60) == ["0 released", "1 released", "2 released"])
+        #expect(try recordsInSegments() == [3, 3, 3])
+        #expect(commits.nextWrite == nil && commits.tails?.usedBytes == 0)
+    }
+
+    @Test func busyDirectoryWritesLargePiecesAtOnceAndOthersAfterASecond() throws {
+        #expect(try writes(after: [1, 1, 1], atMs: 0) == [])
+        #expect(try writes(after: [1, 100_000, 1], atMs: 10) == ["1"])
+        for ms in stride(from: Int64(50), to: 1010, by: 40) {
+            #expect(try writes(after: [1, 1, 1], atMs: ms) == [])
+        }
+        #expect(try writes(after: [1, 1, 1], atMs: 1010).count == 3)
+        #expect(try recordsInSegments() == highWatermarks)
+    }
+
+    @Test func failedWriteOfASegmentKeepsTheJournal() throws {
+        for ms in [0, 10] as [Int64] { _ = try writes(after: [1, 1, 1], atMs: ms) }
+        files.fail(.init(operation: "write", suffix: ".log"))
+        #expect(throws: FileError.self) { try cells[0].writeTail(releasing: true) }
+        let first = try #require(try commits.beginCheckpoint(now: 2 * Self.interval)?.first)
+        #expect(throws: FileError.self) { try first.checkpoint(in: "/d") }
+        let left = files.afterKill()
+        #expect(try JournalReplay.run(in: "/d", among: ["/d"], left)?.logs == 3)
+        #expect(try open(0, left).logEndOffset == Offset(3))
+    }
+
+    @Test func saturatedDiskSyncsTheSegmentsOfAllButSmallAppends() throws {
+        var now: Int64 = 0
+        while !commits.isSaturated, now < 10_000_000_000 {
+            try stage(bytes: [200_000, 200_000, 200_000], now: now)
+            _ = try commits.commit(now: now)
+            #expect(commits.endRound(began: now, now: now + 250_000_000) == 0)
+            now += 250_000_000
+        }
+        #expect(now == 2_000_000_000)
+        let effects = try stage(bytes: [20_000, 1, 20_000], now: now)
+        _ = try commits.commit(now: now)
+        #expect(highWatermarks == [9, 10, 9] && effects.together.count == 2)
+        let skipped = PartitionCell.flushTogether(effects.together, .flushed) { _, result in
+            #expect(throws: Never.self) { try result.get() }
+        }
+        #expect(skipped.isEmpty && highWatermarks == [10, 10, 10])
+        #expect(commits.endRound(began: now, now: now + 8_000_000) == 2_000_000)
+        #expect(try open(2, files.afterPowerCut()).logEndOffset == Offset(10))
     }
 
     @Test func newEpochIsFlushedOnceInTheBackground() throws {

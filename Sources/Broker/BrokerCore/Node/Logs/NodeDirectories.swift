@@ -50,7 +50,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         checkpointLocks = directories.all.reduce(into: [:]) { $0[$1.path] = makeLock() }
     }
 
-    var online: [LogDirectory] { lock.locked { directories.online } }
+    package var online: [LogDirectory] { lock.locked { directories.online } }
     var all: [LogDirectory] { lock.locked { directories.all } }
     func isOnline(_ path: String) -> Bool {
         lock.locked { directories.directory(at: path)?.isOnline ?? false }

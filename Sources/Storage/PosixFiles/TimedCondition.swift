@@ -1,12 +1,13 @@
 import Glibc
 
 /// A mutex and condition variable whose timeouts use the monotonic clock.
-final class TimedCondition: @unchecked Sendable {
+package final class TimedCondition: @unchecked Sendable {
     // Sendable: both pthread objects are thread-safe, and their addresses never change.
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
 
-    init() {
+    /// Creates an unlocked condition.
+    package init() {
         pthread_mutex_init(mutex, nil)
         var attributes = pthread_condattr_t()
         pthread_condattr_init(&attributes)
@@ -22,20 +23,24 @@ final class TimedCondition: @unchecked Sendable {
         mutex.deallocate()
     }
 
-    func lock() { pthread_mutex_lock(mutex) }
-    func unlock() { pthread_mutex_unlock(mutex) }
-    func signal() { pthread_cond_signal(condition) }
-    func broadcast() { pthread_cond_broadcast(condition) }
+    /// Takes the lock.
+    package func lock() { pthread_mutex_lock(mutex) }
+    /// Releases the lock.
+    package func unlock() { pthread_mutex_unlock(mutex) }
+    /// Wakes one waiting thread.
+    package func signal() { pthread_cond_signal(condition) }
+    /// Wakes all waiting threads.
+    package func broadcast() { pthread_cond_broadcast(condition) }
 
     /// Runs `body` with the lock held.
-    func withLock<Result>(_ body: () -> Result) -> Result {
+    package func withLock<Result>(_ body: () -> Result) -> Result {
         lock()
         defer { unlock() }
         return body()
     }
 
     /// Releases the lock while waiting for a signal or until `instant` (monotonic ns).
-    func wait(until instant: Int64?) {
+    package func wait(until instant: Int64?) {
         guard let instant else {
             pthread_cond_wait(condition, mutex)
             return

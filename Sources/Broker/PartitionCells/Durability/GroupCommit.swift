@@ -3,7 +3,8 @@ import KafkaWire
 import LogStorage
 
 /// Makes the partitions of one log directory durable: small appends together through the journal,
-/// others by a flush of their own. Also schedules the journal's checkpoints (ADR 54).
+/// others by a flush of their own. Also schedules the writes of the segments and the journal's
+/// checkpoints (ADRs 54 and 93).
 ///
 /// Used only by the directory's flush thread. Times are monotonic, in ns.
 package final class GroupCommit {
@@ -12,6 +13,8 @@ package final class GroupCommit {
         package var wakes: [WaitTicket] = []
         /// Partitions to flush on the caller's thread.
         package var inline: [PartitionCell] = []
+        /// Partitions to pass to `PartitionCell.flushTogether` on the caller's thread.
+        package var together: [PartitionCell] = []
         /// Partitions to flush at once on other threads, so that the journal does not wait.
         package var concurrent: [PartitionCell] = []
         /// Partitions to flush in the background. No request waits for them.
@@ -20,11 +23,19 @@ package final class GroupCommit {
         package var writeback: [PartitionCell] = []
     }
 
+    /// The arguments for a call of `PartitionCell.writeTail`.
+    package struct Write: Sendable {
+        package let cell: PartitionCell
+        package let releases: Bool
+    }
+
     /// For this long after a commit, another is expected.
     private static let busyNs: Int64 = 1_000_000_000
     private static let maxPauseNs: Int64 = 20_000_000
     /// Two steps of writeback are at least this far apart, in journaled bytes and in time.
     private static let writebackStep = (bytes: 256 << 10, ns: Int64(20_000_000))
+    /// A step has at least one partition for so many journaled bytes, so that it keeps pace.
+    private static let writebackPieceBytes = 512 << 10
 
     /// The log directory.
     package let directory: String
@@ -34,7 +45,7 @@ package final class GroupCommit {
     private var staged: [(cell: PartitionCell, ticket: JournalTicket)] = []
     /// The partitions that the next checkpoint must flush, and when the first was added.
     private var dirty: [PartitionCell] = []
-    private var dirtyIDs: Set<ObjectIdentifier> = []
+    private var dirtyIDs: Set<CellID> = []
     private var dirtySince: Int64 = 0
     private var lastCommit: Int64?
     /// The partitions of the running checkpoint.
@@ -42,19 +53,36 @@ package final class GroupCommit {
     private var fullPause: Int64 = 0
     /// When the next step of writeback is due, and its first index in `dirty`.
     private var nextWriteback = (bytes: writebackStep.bytes, time: Int64.min, index: 0)
+    private var writes = TailWrites()
+    private var saturation: DiskSaturation
+    /// The journal's totals when the current round began, and the segments that it syncs.
+    private var roundStart = (offeredBytes: 0, committedBytes: 0)
+    private var roundSegments = 0
+    /// The memory for batches that their segments lack; `nil` if they are written before a commit.
+    package let tails: TailMemory?
 
+    /// - Parameters:
+    ///   - journalPath: the journal's path, if it is outside the log directory.
+    ///   - lock: guards `tails`, which all threads use.
     package init(
-        directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
-        seed: UInt64
+        directory: String, journalPath: String? = nil, durability: Durability, pace: FlushPace,
+        fileSystem: any FileSystem, lock: any PartitionLock, seed: UInt64
     ) {
         self.directory = directory
         self.fileSystem = fileSystem
         checkpointNs = pace.checkpointMs * 1_000_000
+        saturation = DiskSaturation(pace.saturation)
+        let hasJournal = durability == .flushed && pace.journalBytes >= Journal.minBytes
+        tails =
+            hasJournal && pace.tailBytes > 0
+            ? TailMemory(
+                maxBytes: pace.tailBytes, volumeBytes: fileSystem.space(of: directory)?.total,
+                lock: lock) : nil
         journal =
-            durability == .flushed && pace.journalBytes >= Journal.minBytes
+            hasJournal
             ? Journal(
-                in: directory, maxBytes: pace.journalBytes, fileSystem: fileSystem, seed: seed)
-            : nil
+                in: directory, elsewhere: journalPath, maxBytes: pace.journalBytes, tails: tails,
+                fileSystem: fileSystem, seed: seed) : nil
     }
 
     // MARK: Rounds
@@ -69,14 +97,20 @@ package final class GroupCommit {
             let replica = cell.enter()
             defer { cell.leave() }
             let isHere = cell.logDirectory == directory
+            var hasLargePiece = false
             switch isHere ? replica.stage(in: journal, isAlone: isAlone) : .ineligible {
-            case .staged(let ticket): staged.append((cell, ticket))
+            case .staged(let ticket):
+                staged.append((cell, ticket))
+                hasLargePiece = ticket.wantsWrite
             case .frameIsFull: break staging
             case .ineligible where !isAlone: effects.concurrent.append(cell)
+            case .bypassed where journal.isSaturated: effects.together.append(cell)
             case .ineligible, .bypassed: effects.inline.append(cell)
             }
+            if replica.log.holdsTail { writes.staged(cell, hasLargePiece: hasLargePiece, now: now) }
             round.removeFirst()
         }
+        roundSegments += effects.together.count
         if !staged.isEmpty || lastCommit.map({ now - $0 < Self.busyNs }) == true {
             effects.concurrent += exchange(&effects.inline, with: [])
         }
@@ -98,7 +132,7 @@ package final class GroupCommit {
         if dirty.isEmpty { dirtySince = now }
         var effects = Effects()
         for (cell, ticket) in staged {
-            if dirtyIDs.insert(ObjectIdentifier(cell)).inserted { dirty.append(cell) }
+            if dirtyIDs.insert(CellID(cell)).inserted { dirty.append(cell) }
             if ticket.wantsFlush { effects.background.append(cell) }
             effects.wakes += cell.locked { $0.complete(ticket) }
         }
@@ -106,13 +140,38 @@ package final class GroupCommit {
         return effects
     }
 
-    /// Selects up to four journaled partitions in rotation. The kernel would otherwise write the
+    /// Records that all partitions of a round are durable or with other threads. Returns the time
+    /// for which the next round should wait.
+    package func endRound(began: Int64, now: Int64) -> Int64 {
+        guard let journal else { return 0 }
+        let before = exchange(&roundStart, with: (journal.offeredBytes, journal.committedBytes))
+        let pause = saturation.record(
+            .init(
+                began: began, ended: now, bytes: journal.offeredBytes - before.offeredBytes,
+                journaledBytes: journal.committedBytes - before.committedBytes,
+                segments: exchange(&roundSegments, with: 0)))
+        journal.isSaturated = saturation.isSaturated
+        return pause
+    }
+
+    /// Whether segments are synced because the disk is too slow to write batches twice.
+    package var isSaturated: Bool { saturation.isSaturated }
+
+    /// When `takeWrites` has work; `nil` if it has none.
+    package var nextWrite: Int64? { writes.nextDue }
+
+    /// Removes and returns the writes of segments that are due. No request waits for them, so the
+    /// caller runs them on another thread.
+    package func takeWrites(now: Int64) -> [Write] { writes.takeDue(now: now) }
+
+    /// Selects a few journaled partitions in rotation. The kernel would otherwise write the
     /// segments of all at once, and the journal's syncs would wait behind them.
     private func dueWriteback(committedBytes: Int, now: Int64) -> [PartitionCell] {
         guard committedBytes >= nextWriteback.bytes, now >= nextWriteback.time else { return [] }
         let step = Self.writebackStep
         let first = nextWriteback.index % dirty.count
-        let cells = dirty[first...].prefix(min(1 + dirty.count / 128, 4))
+        let pieces = (committedBytes - nextWriteback.bytes + step.bytes) / Self.writebackPieceBytes
+        let cells = dirty[first...].prefix(max(min(1 + dirty.count / 128, 4), pieces))
         nextWriteback = (committedBytes + step.bytes, now + step.ns, cells.endIndex)
         return Array(cells)
     }

@@ -1,0 +1,99 @@
+import KafkaWire
+import Testing
+
+@testable import LogStorage
+
+/// Tests the marker and the pointer, by which a log directory shows that it needs its journal.
+@Suite struct JournalSiteTests {
+    private static let marker = "\(TestLog.root)/\(JournalSite.markerName)"
+    private static let elsewhere = "/fast/martlet.journal-1"
+    private let all = ["first", "a", "b"]
+
+    /// Returns the files of a killed node whose segment lacks "b".
+    private func killed(isElsewhere: Bool) throws -> MemoryFileSystem {
+        let node = try JournaledLogs(isElsewhere ? .elsewhere : JournalSetup(tails: TestBudget()))
+        try node.write("a")
+        try node.log.writeTail(releasing: true)
+        try node.write("b")
+        return node.files.afterKill()
+    }
+
+    @Test func kafkaRejectsTheMarkerAsAPartition() {
+        #expect(PartitionDirectoryName(parsing: JournalSite.markerName) == nil)
+    }
+
+    @Test func markerExistsOnlyIfSegmentsMayLackBatches() throws {
+        let eager = try JournaledLogs()
+        try eager.write("a")
+        #expect(try eager.files.status(Self.marker) == nil)
+        #expect(try killed(isElsewhere: false).status(Self.marker)?.isDirectory == true)
+    }
+
+    @Test(arguments: [false, true]) func replayLeavesNothingBehind(isElsewhere: Bool) throws {
+        let files = try killed(isElsewhere: isElsewhere)
+        #expect(try files.recoveredValues() == all)
+        #expect(try files.afterPowerCut().list(TestLog.root) == ["t-0"])
+        #expect(try files.afterPowerCut().status(Self.elsewhere) == nil)
+    }
+
+    @Test(arguments: [false, true]) func missingJournalIsAnError(isElsewhere: Bool) throws {
+        let files = try killed(isElsewhere: isElsewhere)
+        let path = isElsewhere ? Self.elsewhere : JournaledLogs.path
+        try files.rename(path, to: "/away")
+        let error = #expect(throws: LogDirectoryError.self) { try files.replayJournal() }
+        #expect(error?.description.hasPrefix("\(path) is missing") == true)
+        try files.rename("/away", to: path)
+        #expect(try files.recoveredValues() == all)
+    }
+
+    @Test(arguments: [false, true]) func emptyFileAcceptsTheLossAsDamage(isElsewhere: Bool) throws {
+        let files = try killed(isElsewhere: isElsewhere)
+        let path = isElsewhere ? Self.elsewhere : JournaledLogs.path
+        try files.open(path, .create).truncate(to: 0)
+        #expect(try files.replayJournal()?.damage?.kept == "\(path).damaged-1")
+        #expect(try files.list(TestLog.root) == ["martlet.journal.damaged-1", "t-0"])
+        #expect(try files.recoveredValues() == ["first", "a"])
+    }
+
+    @Test func anotherJournalAtThePathIsAnError() throws {
+        let files = try killed(isElsewhere: true)
+        try files.remove(Self.elsewhere)
+        _ = try JournalFile(files.open(Self.elsewhere, .create), id: 5, chunkBytes: 8192)
+        let error = #expect(throws: LogDirectoryError.self) { try files.replayJournal() }
+        #expect(error?.description.contains("is another journal") == true)
+    }
+
+    @Test(arguments: [nil, elsewhere])
+    func damagedPointerIsNeverTakenForAnEmptyJournal(configured: String?) throws {
+        let files = try killed(isElsewhere: true)
+        try files.overwrite(JournaledLogs.path, at: 50, with: [0])
+        let result = try JournalReplay.run(
+            in: TestLog.root, among: [TestLog.root], elsewhere: configured, files)
+        #expect(result?.logs == (configured == nil ? 0 : 1))
+        #expect((result?.damage != nil) == (configured == nil))
+    }
+
+    @Test func readerOfVersionOneRejectsThePointer() throws {
+        let pointer = try killed(isElsewhere: true).open(JournaledLogs.path, .read)
+        #expect(throws: LogDirectoryError.self) {
+            try JournalFrame.read(at: 0, of: pointer, fileID: nil, path: JournaledLogs.path)
+        }
+    }
+
+    @Test func markerThatARollbackHasLeftIsRemoved() throws {
+        let files = try killed(isElsewhere: false)
+        try files.replayJournal()
+        try files.createDirectory(Self.marker)
+        try CleanShutdownFile(in: TestLog.root, fileSystem: files).write(brokerEpoch: 1)
+        #expect(try files.recoveredValues() == all && files.status(Self.marker) == nil)
+    }
+
+    @Test(arguments: [false, true]) func closingRemovesAll(byShutdown: Bool) throws {
+        let node = try JournaledLogs(.elsewhere)
+        try node.write("a")
+        try node.journal.checkpoint(node.logs)
+        try byShutdown ? Journal.remove(in: TestLog.root, node.files) : node.journal.close()
+        let left = node.files.afterPowerCut()
+        #expect(try left.list(TestLog.root) == ["t-0"] && left.list("/fast") == [])
+    }
+}
