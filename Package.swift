@@ -98,7 +98,8 @@ let swiftTargets: [Target] = [
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
     core(
         "Storage/LogStorage",
-        ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "RecordDigests"]),
+        ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "RecordDigests"],
+        features: ["BuiltinModule"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
         "Storage/RemoteLog",
@@ -160,8 +161,8 @@ let swiftTargets: [Target] = [
     core(
         "Broker/PartitionCells",
         [
-            "BrokerMetrics", "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog",
+            "BrokerMetrics", "ClusterController", "DequeModule", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaReplication", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog",
         ]),
     core(
         "Broker/ShareLeaders",

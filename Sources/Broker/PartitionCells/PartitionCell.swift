@@ -46,6 +46,10 @@ public final class PartitionCell: @unchecked Sendable {
     }
     private var storedRemote: RemoteTier?
     private var remoteTruncationCount = 0
+    private let footprint = MemoryFootprint()
+    /// The log's `appendedBytes` at the last `trackFootprint`, and the number of its changes.
+    /// Protected by the cell's lock.
+    private var tracked = (bytes: 0, changes: 0)
 
     public init(
         replica: PartitionReplica, topicID: KafkaUUID, logDirectory: String,
@@ -69,6 +73,9 @@ public final class PartitionCell: @unchecked Sendable {
         return directory
     }
 
+    /// Returns whether the replica is in this log directory. The caller holds the cell's lock.
+    package func isIn(_ logDirectory: String) -> Bool { directory == logDirectory }
+
     /// Records the replica's new directory. Its log has just been replaced, and the lock is still
     /// held. So is the flush lock: the directory never changes during `betweenFlushes`.
     package func moved(to logDirectory: String) {
@@ -91,6 +98,36 @@ public final class PartitionCell: @unchecked Sendable {
         defer { leave() }
         return body(replica)
     }
+
+    /// Updates the footprint if the log has grown. The caller holds the lock.
+    package func trackFootprint() {
+        let log = replica.log
+        guard log.appendedBytes != tracked.bytes else { return }
+        footprint.recordEnd(of: log)
+        tracked = (log.appendedBytes, tracked.changes + 1)
+        // The objects move during the first appends, and rarely afterwards.
+        guard tracked.changes <= 8 || tracked.changes.isMultiple(of: 32) else { return }
+        footprint.record {
+            $0.add(lock, bytes: 128)
+            replica.recordFootprint(in: &$0)
+        }
+    }
+
+    /// Starts to load the memory of the partitions that a loop visits after `index` (ADR 94). Needs
+    /// no lock.
+    ///
+    /// - Parameter cell: returns the partition at an index below `end`.
+    @inlinable @inline(__always) package static func prefetch(
+        after index: Int, below end: Int, for use: MemoryFootprint.Use,
+        _ cell: (Int) -> PartitionCell?
+    ) {
+        if index + 2 < end, let later = cell(index + 2) {
+            MemoryFootprint.prefetch(UInt(bitPattern: ObjectIdentifier(later)), lines: 10)
+        }
+        if index + 1 < end { cell(index + 1)?.prefetch(for: use) }
+    }
+
+    @usableFromInline func prefetch(for use: MemoryFootprint.Use) { footprint.prefetch(for: use) }
 
     /// Closes the log's files, which are reopened on demand, unless another thread holds the lock.
     package func closeFilesUnlessBusy() {

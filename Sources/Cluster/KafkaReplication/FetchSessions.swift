@@ -141,6 +141,9 @@ public final class FetchSession {
 
     public subscript(_ place: Place) -> FetchInterest { slots[place.slot].interest }
 
+    /// Returns only the partition's number, which is cheaper.
+    package func partition(at place: Place) -> Int32 { slots[place.slot].interest.partition }
+
     /// Returns whether two partitions belong to the same topic.
     public func isOneTopic(_ one: Place, _ other: Place) -> Bool {
         slots[one.slot].interest.topicID == slots[other.slot].interest.topicID

@@ -108,6 +108,17 @@ public final class PartitionReplica {
             ? log.epoch(of: log.logStartOffset) : leaderEpoch ?? .none
     }
 
+    /// Adds the objects that an append and a read at the end touch.
+    package func recordFootprint(in recorder: inout MemoryFootprint.Recorder) {
+        recorder.add(self, bytes: 448)
+        log.recordFootprint(in: &recorder)
+        waiters.recordFootprint(in: &recorder)
+        guard !followers.isEmpty else { return }
+        recorder.add(followers, bytes: 192)
+        recorder.add(inSync.committed)
+        recorder.add(quietSessions)
+    }
+
     // MARK: Roles
 
     /// Assumes the role that the metadata assigns to `node` and returns the requests to wake. A

@@ -1,4 +1,5 @@
 import KafkaWire
+import LogStorage
 
 /// The delayed requests that wait on a replica.
 struct Waiters {
@@ -7,9 +8,9 @@ struct Waiters {
     /// The requests waiting for the high watermark to reach an offset, sorted by offset.
     private var produces: [(offset: Offset, ticket: WaitTicket)] = []
     /// Consumers' fetches that wait for the high watermark to move.
-    var consumers: Set<WaitTicket> = []
+    var consumers = TicketSet()
     /// Followers' fetches that wait for an append, and the lag check while it does.
-    var replicas: Set<WaitTicket> = []
+    var replicas = TicketSet()
     /// The leader's next check of its followers' lag.
     var lagCheck: WaitTicket?
     /// The readers and replica fetchers of this node that wait for the log to be flushed up to an
@@ -58,9 +59,9 @@ struct Waiters {
     /// Removes and returns all consumer and follower fetches.
     mutating func takeFetches() -> Wakes { takeConsumers() + takeReplicas() }
 
-    mutating func takeConsumers() -> Wakes { Self.take(&consumers) }
+    mutating func takeConsumers() -> Wakes { consumers.takeAll() }
 
-    mutating func takeReplicas() -> Wakes { Self.take(&replicas) }
+    mutating func takeReplicas() -> Wakes { replicas.takeAll() }
 
     /// Removes and returns the lag check.
     mutating func takeLagCheck() -> Wakes {
@@ -82,7 +83,7 @@ struct Waiters {
         wakes.reserveCapacity(count + consumers.count)
         for index in 0..<count { wakes.append(produces[index].ticket) }
         produces.removeFirst(count)
-        if !consumers.isEmpty { wakes += takeConsumers() }
+        consumers.moveAll(to: &wakes)
         return wakes
     }
 
@@ -94,10 +95,9 @@ struct Waiters {
         return wakes
     }
 
-    private static func take(_ tickets: inout Set<WaitTicket>) -> Wakes {
-        guard !tickets.isEmpty else { return [] }
-        let wakes = tickets.sorted { ($0.loop, $0.request) < ($1.loop, $1.request) }
-        tickets.removeAll(keepingCapacity: true)
-        return wakes
+    /// Adds the memory of the lists.
+    func recordFootprint(in recorder: inout MemoryFootprint.Recorder) {
+        recorder.add(produces)
+        recorder.add(syncs)
     }
 }

@@ -43,7 +43,8 @@ import Testing
         events.withLockedValue { $0.append("sync") }
         turns.endSync()
         for chunk in chunks { chunk.wait() }
-        #expect(events.withLockedValue { $0 } == ["sync"] + chunks.flatMap { _ in ["begin", "end"] })
+        #expect(
+            events.withLockedValue { $0 } == ["sync"] + chunks.flatMap { _ in ["begin", "end"] })
     }
 
     @Test func hungSyncDoesNotStopBackgroundWork() {

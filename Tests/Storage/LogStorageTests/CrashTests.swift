@@ -53,7 +53,8 @@ import Testing
                 tally.add(cuts)
             })
         {}
-        #expect(tally.calls > (setup.tails == nil ? 40 : 20), "the workload makes file system calls")
+        #expect(
+            tally.calls > (setup.tails == nil ? 40 : 20), "the workload makes file system calls")
         tally.report("\(script)\(journaled ? ", journaled" : "")")
     }
 

@@ -29,6 +29,9 @@ extension FetchHandler {
             if index == 0 || !session.isOneTopic(places[index - 1], place) {
                 topic = find(interest, state, context)
             }
+            PartitionCell.prefetch(after: index, below: places.count, for: .read) {
+                topic[session.partition(at: places[$0])]
+            }
             guard let cell = topic[interest.partition] else {
                 let error = topic.denial ?? lookupError(of: interest, context)
                 countFailedFetch(error, interest, context)

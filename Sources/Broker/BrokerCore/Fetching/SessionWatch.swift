@@ -168,7 +168,7 @@ private final class WatchedPartition: Resumable {
     func resume(on loop: BrokerLoop, now: ClockReading) {
         leave(&loop.delayed, wokenAt: now.monotonicMs)
         watch.markDirty(self)
-        if let poll = loop.fetchSessions.poll(of: watch.session.id) { loop.emit(.wake([poll])) }
+        if let poll = loop.fetchSessions.poll(of: watch.session.id) { loop.wake(poll) }
     }
 
     /// Unregisters the wake-up, and reports a quiet follower's last fetch to the replica.

@@ -98,6 +98,10 @@ struct ProduceHandler {
                 exchange.fail(position, failure.error, failure.message)
                 continue
             }
+            PartitionCell.prefetch(after: position, below: topic.partitions.endIndex, for: .append)
+            {
+                found[exchange.partitions[$0].index]
+            }
             let partition = exchange.partitions[position]
             guard let cell = found[partition.index] else {
                 let error =

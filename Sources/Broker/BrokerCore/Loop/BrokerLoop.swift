@@ -256,8 +256,12 @@ public final class BrokerLoop {
     /// Queues an effect for the shell.
     func emit(_ effect: LoopEffect) { effects.append(effect) }
 
+    /// Queues the wake of a delayed request, unless that was the last one queued.
+    func wake(_ ticket: WaitTicket) { effects.wake(ticket) }
+
     /// Requests a flush, as urgently as the partition's waiters need it.
     func requestFlush(_ replica: PartitionReplica, _ cell: PartitionCell) {
+        cell.trackFootprint()
         let urgency = replica.takeFlushRequest(
             durability: view.settings.durability, mostBytes: limits.flushPace.intervalBytes)
         if let urgency { emit(.flush(cell, urgency)) }

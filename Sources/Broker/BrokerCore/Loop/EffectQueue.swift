@@ -18,6 +18,9 @@ struct EffectQueue {
         }
     }
 
+    /// Queues a wake, unless it repeats the last.
+    mutating func wake(_ ticket: WaitTicket) { if wakes.last != ticket { wakes.append(ticket) } }
+
     /// Drops the queued responses to a connection.
     mutating func dropResponses(to connection: ConnectionID) {
         effects.removeAll { if case .send(connection, _) = $0 { true } else { false } }

@@ -27,6 +27,11 @@ struct ReplicaKey: Hashable, Sendable {
     init(_ cell: PartitionCell) {
         self.init(topicID: cell.topicID, partition: cell.topicPartition.partition)
     }
+
+    /// Returns the hash that `Set` and `Dictionary` use. A fetcher needs it many times for a batch.
+    func _rawHashValue(seed: Int) -> Int {
+        (topicID.low &+ UInt64(truncatingIfNeeded: partition)).quickHash(seed: seed)
+    }
 }
 
 /// A partition that this node follows, and in which epoch.

@@ -2,6 +2,7 @@ import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// A leader's Fetch response, whose partitions a `ReplicaFetcher` processes in slices (ADR 92).
 struct ReceivedFetch {
@@ -23,6 +24,14 @@ struct ReceivedFetch {
     }
 
     var isFinished: Bool { topics.isEmpty }
+
+    /// Starts to load the memory of the partitions that follow the one that `next` has returned.
+    func prefetch(_ cell: (ReplicaKey) -> PartitionCell?) {
+        guard let topic = topics.first else { return }
+        PartitionCell.prefetch(after: index - 1, below: topic.partitions.count, for: .append) {
+            cell(ReplicaKey(topicID: topic.topicID, partition: topic.partitions[$0].partitionIndex))
+        }
+    }
 
     /// Returns the next partition, or `nil` if none is left or the budget is spent.
     mutating func next(_ budget: inout WorkBudget) -> (ReplicaKey, FetchResponse.PartitionData)? {

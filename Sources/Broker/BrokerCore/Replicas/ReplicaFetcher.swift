@@ -332,6 +332,7 @@ final class ReplicaFetcher: Resumable {
     {
         while let body = received.first?.body {
             while let (key, data) = received[0].next(&budget) {
+                received[0].prefetch { partitions[$0]?.cell }
                 // The fetch offset may have changed since the request, as after a truncation.
                 guard partitions[key]?.fetchedBy ?? .max <= received[0].request else { continue }
                 // Bytes have no padding.

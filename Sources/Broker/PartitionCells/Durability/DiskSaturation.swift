@@ -31,8 +31,8 @@ package struct DiskSaturation {
     private enum State {
         /// With the rates of the latest consecutive windows that were saturated, in bytes per ns.
         case journaling(saturated: [Double])
-        /// With the number of consecutive windows that carried less than the journal.
-        case syncingSegments(journalRate: Double, since: Int64, slowWindows: Int)
+        /// The credit is how far the load may still fall behind the journal's rate, in windows.
+        case syncingSegments(journalRate: Double, since: Int64, credit: Double)
     }
 
     private struct Window {
@@ -45,29 +45,27 @@ package struct DiskSaturation {
 
     /// The first half of these windows is not measured: writeback has not caught up yet.
     private static let windowsBeforeTrial = 4
-    private static let slowWindowsBeforeReturn = 2
+    /// This much credit also covers the first syncs, which write what the journal took before.
+    private static let maxCredit = 2.0
     private static let rateShare = 0.9
     /// A trial that ends within this many windows has failed. The next one waits for twice as many
     /// windows as the last did, within this range.
-    private static let trialWindows: Int64 = 6
+    private static let trialWindows: Int64 = 20
     private static let backoffWindows: ClosedRange<Int64> = 20...640
-    /// From this many bytes for each segment, a cloud volume's bandwidth binds before its requests.
-    private static let efficientBytes = 64 << 10
-    private static let maxPauseNs: Int64 = 10_000_000
 
     private let limits: Limits
     private var state = State.journaling(saturated: [])
     private var window: Window?
     private var backoff = backoffWindows.lowerBound
     private var nextTrial = Int64.min
+    private var gathering = RoundGathering()
 
     init(_ limits: Limits) { self.limits = limits }
 
     /// Whether segments should be synced instead of the journal.
     var isSaturated: Bool { if case .syncingSegments = state { true } else { false } }
 
-    /// Records a round. Returns how long the next should wait, so that the producers that this one
-    /// has released can fill it. A round with little for each segment wastes the disk's requests.
+    /// Records a round. Returns how long the next should wait.
     mutating func record(_ round: Round) -> Int64 {
         var current = window ?? Window(began: round.began)
         current.rounds += 1
@@ -79,8 +77,7 @@ package struct DiskSaturation {
             window = Window(began: round.ended)
             judge(current, now: round.ended)
         }
-        guard isSaturated, round.bytes < round.segments * Self.efficientBytes else { return 0 }
-        return min((round.ended - round.began) / 4, Self.maxPauseNs)
+        return isSaturated ? gathering.pause(after: round) : 0
     }
 
     private mutating func judge(_ window: Window, now: Int64) {
@@ -94,15 +91,18 @@ package struct DiskSaturation {
                 && window.journaledBytes >= max(window.rounds * limits.roundBytes, window.bytes / 2)
             let rates = isLimited ? Array((earlier + [rate]).suffix(Self.windowsBeforeTrial)) : []
             state = .journaling(saturated: rates)
-            guard rates.count == Self.windowsBeforeTrial, now >= nextTrial else { return }
+            guard rates.count == Self.windowsBeforeTrial, now >= nextTrial, rate > 0 else { return }
+            gathering = RoundGathering()
             let measured = rates.suffix(rates.count / 2)
             state = .syncingSegments(
                 journalRate: measured.reduce(0, +) / Double(measured.count), since: now,
-                slowWindows: 0)
+                credit: Self.maxCredit)
         case .syncingSegments(let journalRate, let since, let earlier):
-            let slow = rate < Self.rateShare * journalRate ? earlier + 1 : 0
-            state = .syncingSegments(journalRate: journalRate, since: since, slowWindows: slow)
-            guard slow >= Self.slowWindowsBeforeReturn else { return }
+            gathering.windowEnded(rate: rate)
+            let gain = rate / (Self.rateShare * journalRate) - 1
+            let credit = min(earlier + gain * elapsed / Double(limits.windowNs), Self.maxCredit)
+            state = .syncingSegments(journalRate: journalRate, since: since, credit: credit)
+            if credit >= 0 { return }
             state = .journaling(saturated: [])
             guard now - since < Self.trialWindows * limits.windowNs else {
                 backoff = Self.backoffWindows.lowerBound

@@ -94,9 +94,12 @@ package final class GroupCommit {
         var effects = Effects()
         let isAlone = round.count == 1
         staging: while let cell = round.first {
+            PartitionCell.prefetch(after: round.startIndex, below: round.endIndex, for: .read) {
+                round[$0]
+            }
             let replica = cell.enter()
             defer { cell.leave() }
-            let isHere = cell.logDirectory == directory
+            let isHere = cell.isIn(directory)
             var hasLargePiece = false
             switch isHere ? replica.stage(in: journal, isAlone: isAlone) : .ineligible {
             case .staged(let ticket):
@@ -111,6 +114,7 @@ package final class GroupCommit {
             round.removeFirst()
         }
         roundSegments += effects.together.count
+        writes.memoryUsed(tails?.usage ?? 0)
         if !staged.isEmpty || lastCommit.map({ now - $0 < Self.busyNs }) == true {
             effects.concurrent += exchange(&effects.inline, with: [])
         }
@@ -131,6 +135,7 @@ package final class GroupCommit {
         lastCommit = now
         if dirty.isEmpty { dirtySince = now }
         var effects = Effects()
+        effects.wakes.reserveCapacity(2 * staged.count)
         for (cell, ticket) in staged {
             if dirtyIDs.insert(CellID(cell)).inserted { dirty.append(cell) }
             if ticket.wantsFlush { effects.background.append(cell) }

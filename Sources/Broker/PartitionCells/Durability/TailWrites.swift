@@ -1,3 +1,4 @@
+import DequeModule
 import KafkaReplication
 import LogStorage
 
@@ -23,6 +24,9 @@ package final class TailMemory: TailBudget, @unchecked Sendable {
     /// The bytes in use.
     package var usedBytes: Int { lock.locked { used } }
 
+    /// The share of the limit that is in use.
+    var usage: Double { Double(usedBytes) / Double(max(limit, 1)) }
+
     package func take(_ bytes: Int) -> Bool {
         lock.locked {
             guard used + bytes <= limit else { return false }
@@ -42,19 +46,28 @@ package final class TailMemory: TailBudget, @unchecked Sendable {
 struct TailWrites {
     typealias Write = GroupCommit.Write
 
-    /// The longest time for which a partition holds its memory.
-    static let maxAgeNs: Int64 = 1_000_000_000
+    /// A partition that has held its memory for this long is written.
+    static let maxAgeNs: Int64 = 5_000_000_000
     /// All partitions are written once the directory has had no append for this long.
     static let quietNs: Int64 = 50_000_000
-    /// Partitions that are due within this time share a wakeup of the writing thread.
-    private static let slackNs: Int64 = 50_000_000
+    /// Until then, old partitions are written in steps that are this far apart, so that the writes
+    /// do not compete with requests in bursts. All are reached within `stepsForAll` steps.
+    private static let stepNs: Int64 = 20_000_000
+    private static let stepsForAll = 50
+    private static let minPartitionsInStep = 4
+    /// From the first share of the memory, the oldest partitions are written whatever their age.
+    /// From the second, the steps are `hurry` times as large.
+    private static let scarceUsage = 0.5...0.75
+    private static let hurry = 4
 
     /// Ordered by time.
-    private var holders: [(cell: PartitionCell, since: Int64)] = []
+    private var holders = Deque<(cell: PartitionCell, since: Int64)>()
     private var holderIDs: Set<CellID> = []
     /// The partitions that have gathered a large piece.
     private var ripe: [PartitionCell] = []
     private var lastStaged: Int64 = 0
+    private var nextStep = Int64.min
+    private var usage = 0.0
 
     /// Records that a partition holds memory.
     mutating func staged(_ cell: PartitionCell, hasLargePiece: Bool, now: Int64) {
@@ -63,25 +76,33 @@ struct TailWrites {
         if hasLargePiece { ripe.append(cell) }
     }
 
-    /// When `takeDue` has work; `nil` if no partition holds memory.
-    var nextDue: Int64? {
-        guard let first = holders.first else { return nil }
-        return ripe.isEmpty ? min(first.since + Self.maxAgeNs, lastStaged + Self.quietNs) : 0
-    }
+    /// Records the share of the memory that is in use.
+    mutating func memoryUsed(_ share: Double) { usage = share }
+
+    /// When `takeDue` has work without a further round; `nil` if no partition holds memory.
+    var nextDue: Int64? { holders.isEmpty ? nil : ripe.isEmpty ? lastStaged + Self.quietNs : 0 }
 
     /// Removes and returns the writes that are due.
     mutating func takeDue(now: Int64) -> [Write] {
-        guard let due = nextDue, due <= now else { return [] }
         var writes = ripe.map { Write(cell: $0, releases: false) }
         ripe.removeAll(keepingCapacity: true)
-        let isQuiet = now >= lastStaged + Self.quietNs
-        let old = holders.prefix { isQuiet || $0.since + Self.maxAgeNs <= now + Self.slackNs }
-        for (cell, _) in old {
+        for _ in 0..<dueCount(now: now) {
+            let cell = holders.removeFirst().cell
             holderIDs.remove(CellID(cell))
             writes.append(Write(cell: cell, releases: true))
+            nextStep = now + Self.stepNs
         }
-        holders = Array(holders[old.endIndex...])
         return writes
+    }
+
+    /// Returns how many of the oldest holders must release their memory.
+    private func dueCount(now: Int64) -> Int {
+        guard now < lastStaged + Self.quietNs else { return holders.count }
+        guard now >= nextStep else { return 0 }
+        let size = max(Self.minPartitionsInStep, holders.count / Self.stepsForAll)
+        let step = holders.prefix(usage > Self.scarceUsage.upperBound ? Self.hurry * size : size)
+        guard usage <= Self.scarceUsage.lowerBound else { return step.count }
+        return step.prefix { $0.since + Self.maxAgeNs <= now }.count
     }
 }
 

@@ -8,7 +8,7 @@ struct PackedProducer: Sendable {
     /// The first offset of the open transaction, if `isInTransaction`.
     private var transactionStart = Offset.zero
     /// The cached batches before the last one, oldest first.
-    private var earlier: [ProducerBatch] = []
+    private(set) var earlier: [ProducerBatch] = []
     /// The fields of the last batch, if `hasBatch`. A `ProducerBatch` would add padding.
     private var lastOffset = Offset.zero
     private var batchTimestamp: Int64 = -1

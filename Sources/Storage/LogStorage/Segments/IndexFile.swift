@@ -183,8 +183,7 @@ final class IndexFile {
 extension [UInt8] {
     /// Appends an integer, big endian.
     mutating func appendBigEndian<T: FixedWidthInteger & UnsignedInteger>(_ value: T) {
-        for shift in stride(from: T.bitWidth - 8, through: 0, by: -8) {
-            append(UInt8(truncatingIfNeeded: value >> T(shift)))
-        }
+        // An integer has no padding, and its bytes are copied before the closure returns.
+        unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe append(contentsOf: $0) }
     }
 }

@@ -22,7 +22,7 @@ struct BatchExtent {
 /// batches here without reading the index or the log.
 struct RecentBatches {
     static let most = 16
-    private var ring: [BatchExtent] = []
+    private(set) var ring: [BatchExtent] = []
     /// The total number of batches ever added.
     private var count = 0
 

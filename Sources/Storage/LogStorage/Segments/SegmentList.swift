@@ -23,6 +23,9 @@ struct SegmentList: RandomAccessCollection {
     subscript(index: Int) -> LogSegment { segments[index] }
     func makeIterator() -> IndexingIterator<[LogSegment]> { segments.makeIterator() }
 
+    /// Adds the list's own memory.
+    func recordFootprint(in recorder: inout MemoryFootprint.Recorder) { recorder.add(segments) }
+
     /// Returns the size in bytes of the segment at `index` and all later ones.
     func bytes(from index: Int) -> Int {
         assert(

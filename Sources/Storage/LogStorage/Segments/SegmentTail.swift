@@ -81,6 +81,9 @@ struct SegmentTail {
     /// Returns the memory as a file, if it has the last `bytes` of the segment.
     func file(withLast bytes: Int) -> TailBlock? { bytes <= count ? block : nil }
 
+    /// Returns the address of a position of the segment, as a hint; 0 without memory.
+    func address(of position: Int) -> UInt { block?.address(of: position) ?? 0 }
+
     // MARK: Writes
 
     /// Returns whether a large piece is unwritten, but only once until the next write.

@@ -27,6 +27,11 @@
     /// Whether the memory counts against a budget.
     var isBudgeted: Bool { budget != nil }
 
+    /// Returns the address of a position of the segment, as a hint.
+    func address(of position: Int) -> UInt {
+        unsafe UInt(bitPattern: memory.baseAddress) &+ UInt(bitPattern: position - start)
+    }
+
     private func part(_ positions: Range<Int>) -> UnsafeMutableRawBufferPointer {
         let range = positions.lowerBound - start..<positions.upperBound - start
         precondition(

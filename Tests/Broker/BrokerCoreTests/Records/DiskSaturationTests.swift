@@ -54,14 +54,29 @@ import Testing
     @Test(arguments: [75.0, 500]) func excessLoadSyncsSegmentsUntilItFalls(rate: Double) {
         var model = Model()
         #expect(model.run(offering: rate, seconds: 60) > 0.95)
-        #expect(model.run(offering: 20, seconds: 60) < 0.05)
+        #expect(model.run(offering: 20, seconds: 60) < 0.08)
         #expect(model.switches == 2)
+    }
+
+    @Test(arguments: [false, true]) func roundsPauseOnlyIfThatCarriesMore(helps: Bool) {
+        var gathering = RoundGathering()
+        var paused = 0
+        for window in 0..<Int64(100) {
+            let began = window * 500_000_000
+            let round = DiskSaturation.Round(
+                began: began, ended: began + 40_000_000, bytes: 2 << 20, segments: 100)
+            let pause = gathering.pause(after: round)
+            #expect(pause <= 25_000_000)
+            if pause > 0 { paused += 1 }
+            gathering.windowEnded(rate: (pause > 0) == helps ? 0.11 : 0.08)
+        }
+        #expect(helps ? paused > 90 : paused < 10)
     }
 
     @Test func trialsBecomeRareIfTheDiskLacksRequests() {
         var model = Model()
         model.partitions = 1000
-        #expect(model.run(offering: 500, seconds: 600) < 0.03)
+        #expect(model.run(offering: 500, seconds: 600) < 0.04)
         #expect((2...14).contains(model.switches))
     }
 }

@@ -47,7 +47,9 @@ import Testing
 
     /// Appends a record of each size to the partitions, and stages them.
     @discardableResult
-    private func stage(bytes: [Int] = [1, 1, 1], epoch: Int32 = 0, now: Int64 = 0) throws -> GroupCommit.Effects {
+    private func stage(bytes: [Int] = [1, 1, 1], epoch: Int32 = 0, now: Int64 = 0) throws
+        -> GroupCommit.Effects
+    {
         for (cell, count) in zip(cells, bytes) {
             var builder = RecordBatchBuilder(.init(compression: .none))
             builder.append(timestamp: 0, key: nil, value: [UInt8](repeating: 1, count: count))
@@ -123,13 +125,13 @@ import Testing
         #expect(commits.nextWrite == nil && commits.tails?.usedBytes == 0)
     }
 
-    @Test func busyDirectoryWritesLargePiecesAtOnceAndOthersAfterASecond() throws {
+    @Test func busyDirectoryWritesLargePiecesAtOnceAndOthersAfterFiveSeconds() throws {
         #expect(try writes(after: [1, 1, 1], atMs: 0) == [])
         #expect(try writes(after: [1, 100_000, 1], atMs: 10) == ["1"])
-        for ms in stride(from: Int64(50), to: 1010, by: 40) {
+        for ms in stride(from: Int64(50), to: 5010, by: 40) {
             #expect(try writes(after: [1, 1, 1], atMs: ms) == [])
         }
-        #expect(try writes(after: [1, 1, 1], atMs: 1010).count == 3)
+        #expect(try writes(after: [1, 1, 1], atMs: 5010).count == 3)
         #expect(try recordsInSegments() == highWatermarks)
     }
 
@@ -160,7 +162,7 @@ import Testing
             #expect(throws: Never.self) { try result.get() }
         }
         #expect(skipped.isEmpty && highWatermarks == [10, 10, 10])
-        #expect(commits.endRound(began: now, now: now + 8_000_000) == 2_000_000)
+        #expect(commits.endRound(began: now, now: now + 8_000_000) == 4_000_000)
         #expect(try open(2, files.afterPowerCut()).logEndOffset == Offset(10))
     }
 

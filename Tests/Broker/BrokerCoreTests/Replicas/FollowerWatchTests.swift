@@ -50,7 +50,8 @@ import Testing
     private func registrations() throws -> [Int] {
         try (0..<Self.partitions).map {
             try cluster.withReplica(1, "words", $0) { replica in
-                replica.waiters.replicas.count(where: { $0 != replica.waiters.lagCheck })
+                var waiting = replica.waiters.replicas
+                return waiting.takeAll().count(where: { $0 != replica.waiters.lagCheck })
             }
         }
     }
