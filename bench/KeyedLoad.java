@@ -11,27 +11,32 @@ import org.apache.kafka.common.serialization.*;
 /**
  * Produces keyed records and checks that a consumer receives each exactly once, for production.py.
  *
- * <p>The argument is a file with one value on each line. An input line requests a turn, with tabs between
- * "SECONDS TOPIC RATE PRODUCERS RECORDS_PER_TRANSACTION END_TO_END KEY=VALUE...". A rate of 0 is unlimited.
- * The response is "RECORDS SECONDS P50_MS P99_MS". Clients stay connected between turns, until an empty line.
+ * <p>Each argument is a file with one value on each line, in Base64. An input line requests a turn, with tabs between
+ * "SECONDS TOPIC RATE PRODUCERS RECORDS_PER_TRANSACTION END_TO_END FILE_INDEX KEY=VALUE...". A rate of 0 is unlimited,
+ * and its latencies are reported as 0. The response is "RECORDS SECONDS P50_MS P99_MS". Clients stay connected between
+ * turns, until an empty line.
  */
 public class KeyedLoad {
     static final int MAX_RECORDS = 20_000_000;
     /** Nanoseconds, by record. Latency starts when a record is due, so that a blocked producer hides nothing. */
     static final long[] due = new long[MAX_RECORDS], finished = new long[MAX_RECORDS];
     static final ExecutorService threads = Executors.newCachedThreadPool();
-    static byte[][] values;
+    static final List<byte[][]> valueFiles = new ArrayList<>();
 
     final String topic;
     final int rate, perTransaction;
     final boolean endToEnd;
+    final byte[][] values;
     final List<Producer<Integer, byte[]>> producers = new ArrayList<>();
     final Consumer<Integer, byte[]> consumer;
     volatile int total;
 
     public static void main(String[] arguments) throws Exception {
         Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
-        values = Files.readAllLines(Path.of(arguments[0])).stream().map(String::getBytes).toArray(byte[][]::new);
+        for (String path : arguments) {
+            var lines = Files.readAllLines(Path.of(path));
+            valueFiles.add(lines.stream().map(Base64.getDecoder()::decode).toArray(byte[][]::new));
+        }
         Map<String, KeyedLoad> loads = new HashMap<>();
         for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
             String[] request = input.nextLine().split("\t", 2);
@@ -58,6 +63,7 @@ public class KeyedLoad {
         int producerCount = fields.nextInt();
         perTransaction = fields.nextInt();
         endToEnd = fields.nextBoolean();
+        values = valueFiles.get(fields.nextInt());
         Map<String, Object> config = new HashMap<>();
         fields.tokens().map(pair -> pair.split("=", 2)).forEach(pair -> config.put(pair[0], pair[1]));
         consumer = new KafkaConsumer<>(config, new IntegerDeserializer(), new ByteArrayDeserializer());
@@ -92,10 +98,15 @@ public class KeyedLoad {
         } catch (TimeoutException error) {
             throw new IllegalStateException("the consumer did not receive all " + sent + " records", error);
         }
-        double[] latency = new double[sent];
+        // Sorting millions of latencies would delay the response, which volume.py times.
+        System.out.println(sent + " " + elapsed + " " + (rate == 0 ? "0 0" : percentiles(sent)));
+    }
+
+    static String percentiles(int count) {
+        double[] latency = new double[count];
         Arrays.setAll(latency, index -> (finished[index] - due[index]) / 1e6);
         Arrays.sort(latency);
-        System.out.println(sent + " " + elapsed + " " + latency[sent / 2] + " " + latency[(int) (sent * 0.99)]);
+        return latency[count / 2] + " " + latency[(int) (count * 0.99)];
     }
 
     /** Sends this producer's share of the schedule, which has steps of 1 ms. Returns the number of records. */

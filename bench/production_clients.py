@@ -1,5 +1,6 @@
 """The clients of production.py. A turn fails unless every record is read back once and unchanged."""
 
+import base64
 import functools
 import pathlib
 import random
@@ -32,6 +33,12 @@ def values() -> list[bytes]:
             for _ in range(5000)]
 
 
+def random_values() -> list[bytes]:
+    """Returns values of 1 KB that do not compress, even with a window of many megabytes."""
+    generator = random.Random(1)
+    return [generator.randbytes(1000) for _ in range(32_000)]
+
+
 def gunzip_microseconds() -> float:
     """Returns the CPU time that zlib alone needs for one record of a full batch."""
     records, repeats = values()[:128], 200
@@ -46,11 +53,13 @@ class JavaClients:
     """One JVM that runs KeyedLoad.java for all servers, so that they meet an equally warm client."""
 
     def __init__(self, folder: pathlib.Path) -> None:
-        (folder / "values").write_bytes(b"\n".join(values()))
+        files = {folder / "json-values": values(), folder / "random-values": random_values()}
+        for path, lines in files.items():
+            path.write_bytes(b"\n".join(map(base64.b64encode, lines)))
         self.process = subprocess.Popen(
             ["java", "-Xms2g", "-Xmx2g", "-Xmn256m", "-Dslf4j.internal.verbosity=ERROR",
              "-cp", f"{ROOT}/.build/java/*",
-             ROOT / "bench/KeyedLoad.java", folder / "values"],
+             ROOT / "bench/KeyedLoad.java", *files],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def request(self, *fields: object) -> str:
@@ -62,7 +71,7 @@ class JavaClients:
 
     def turn(self, load: Load, settings: dict[str, str], seconds: float) -> Turn:
         response = self.request(seconds, load.topic, load.rate, load.producers, load.per_transaction, load.end_to_end,
-                                *map("=".join, settings.items()))
+                                int(load.random_values), *map("=".join, settings.items()))
         return Turn(*map(float, response.split()))
 
     def disconnect(self) -> None:
