@@ -15,11 +15,13 @@ PREVIOUS_RELEASE := aa34933
 ## bench: measure and print a Markdown table (docs/reference/performance.md)
 bench: programs all-libraries clients
 	for product in client-load streams-load imagescale; do $(RELEASE_BUILD) --product $$product || exit 1; done
-	scripts/install-packages gcc libc6-dev librdkafka-dev wrk valgrind
+	scripts/install-packages gcc libc6-dev librdkafka-dev wrk valgrind xfsprogs
 	$(VENV)/bin/python bench/bench.py
 ifndef ONLY
 	$(VENV)/bin/python bench/production.py --json .build/production.json
 	test -z "$$KAFKA_HOME" || $(VENV)/bin/python bench/production_chart.py .build/production.{json,svg}
+	$(VENV)/bin/python bench/capacity.py --json .build/capacity.json
+	$(VENV)/bin/python bench/volume.py --json .build/volume.json
 	$(VENV)/bin/python bench/instructions.py
 	$(VENV)/bin/python bench/speed_comparison.py
 	$(VENV)/bin/python bench/share_comparison.py
