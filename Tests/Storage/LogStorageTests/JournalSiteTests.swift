@@ -1,3 +1,4 @@
+import Foundation
 import KafkaWire
 import Testing
 
@@ -71,6 +72,15 @@ import Testing
             in: TestLog.root, among: [TestLog.root], elsewhere: configured, files)
         #expect(result?.logs == (configured == nil ? 0 : 1))
         #expect((result?.damage != nil) == (configured == nil))
+    }
+
+    @Test func storedPointerIsRead() throws {
+        let sample = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "Golden/journal-pointer")
+        let files = try TestLog.fileSystem()
+        try files.overwrite(JournaledLogs.path, at: 0, with: [UInt8](Data(contentsOf: sample)))
+        let found = try JournalSite.find(in: TestLog.root, configured: nil, files)
+        #expect(found.site.path == Self.elsewhere && found.id == 7 && found.isRequired)
     }
 
     @Test func readerOfVersionOneRejectsThePointer() throws {
