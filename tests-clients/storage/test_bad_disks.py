@@ -63,3 +63,18 @@ def test_doctor_shows_a_stray(new_server):
     command = [BINARY, "doctor", "--bootstrap-server", server.bootstrap, "--seconds", "1"]
     wait_for(lambda: "[stray-replicas]" in subprocess.run(command, capture_output=True, text=True, check=False).stdout,
              "the finding")
+
+
+def test_a_single_node_rejects_an_order_of_directories_that_hides_its_metadata(new_server, tmp_path):
+    first, second = tmp_path / "first", tmp_path / "second"
+    server = new_server(log_dirs=f"{first},{second}")
+    server.start()
+    fill(server)
+    server.stop()
+    server.overrides["log.dirs"] = f"{second},{first}"
+    server.spawn()
+    assert server.process.wait(60) != 0
+    assert f"set metadata.log.dir={first}" in server.tail()
+    server.overrides["metadata.log.dir"] = str(first)
+    server.start()
+    wait_for(lambda: fetch_error(server, 3) == 0, "the records")

@@ -7,6 +7,7 @@ Add an archive when the journal's format changes, and never replace a released o
 import os
 import pathlib
 import re
+import shutil
 import struct
 import subprocess
 import sys
@@ -236,6 +237,22 @@ def test_a_lost_journal_is_accepted_only_by_an_empty_file(new_server):
     node.start()
     check_events(node, WARM_UP)
     assert re.search(" error .*martlet.journal.damaged-1", node.output.read_text())
+
+
+def test_a_copy_replays_its_own_journal_and_never_the_originals(new_server, tmp_path):
+    device = tmp_path / "fast"
+    device.mkdir()
+    node = new_server(martlet_journal_dirs=device, **SETTINGS)
+    node.start()
+    fill(node)
+    count = kill_before_the_segments_are_written(node)
+    copy = new_server("copy", martlet_journal_dirs=device, **SETTINGS)
+    shutil.copytree(node.folder / "data", copy.folder / "data")
+    assert f"is the journal of {node.folder / 'data'}" in start_failure(copy)
+    copy.overrides["martlet.journal.dirs"] = str(shutil.copytree(device, tmp_path / "copied"))
+    for each in (copy, node):
+        each.start()
+        check_events(each, count)
 
 
 @pytest.mark.parametrize(("places", "error"), [

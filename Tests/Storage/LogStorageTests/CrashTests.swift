@@ -140,8 +140,11 @@ import Testing
             fault = error
         } catch LogError.io(let error), AppendError.io(let error), CleanerError.io(let error) {
             fault = error
-        } catch LogError.failed(let error) where error.path.hasSuffix(".snapshot") {
-            // A flush that cannot create a deferred snapshot's file fails the log before it runs.
+        } catch LogError.failed(let error)
+            where error.path.hasSuffix(".snapshot") || setup.tails != nil
+        {
+            // A flush that cannot create a deferred snapshot's file, or write the tail, fails the
+            // log before it runs.
             fault = error
         }
         files.fail(nil)

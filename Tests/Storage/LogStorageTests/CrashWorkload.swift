@@ -159,6 +159,7 @@ final class CrashWorkload {
     func restartAfterKill() throws {
         // The workload's producers could not continue after the loss of unjournaled batches.
         if setup.tails != nil { try flush() }
+        journal?.unlock()
         log = try TestLog.open(files, config, now: now)
         if journal != nil { try startJournal() }
         try flush()

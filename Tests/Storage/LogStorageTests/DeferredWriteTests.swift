@@ -50,6 +50,16 @@ import Testing
         #expect(try values(of: log) == ["a"])
     }
 
+    @Test func eventLoopReadsNoBatchWhoseWriteFails() throws {
+        try appendDeferred("a")
+        files.fail(.init(operation: "write", suffix: ".log"))
+        #expect(throws: LogError.self) {
+            try log.read(
+                from: .zero, maxBytes: .max, upTo: log.logEndOffset, atLeastOneBatch: true,
+                cachedOnly: true)
+        }
+    }
+
     @Test func flushMakesDeferredBatchesDurable() throws {
         try appendDeferred("a")
         log.closeIdleFiles()

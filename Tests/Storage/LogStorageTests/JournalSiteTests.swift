@@ -74,13 +74,52 @@ import Testing
         #expect((result?.damage != nil) == (configured == nil))
     }
 
+    @Test func journalThatWasMovedIsFoundAtTheConfiguredPath() throws {
+        let files = try killed(isElsewhere: true)
+        try files.rename(Self.elsewhere, to: "/moved")
+        _ = try JournalReplay.run(in: TestLog.root, among: [], elsewhere: "/moved", files)
+        #expect(try files.recoveredValues() == all)
+    }
+
+    @Test(arguments: [true, false])
+    func copyOfTheDirectoryLeavesTheOriginalsJournal(hasPointer: Bool) throws {
+        let files = try killed(isElsewhere: true)
+        try files.overwrite("\(TestLog.root)/\(MetaProperties.fileName)", at: 0, with: [1])
+        try files.createDirectory("/copy")
+        if hasPointer {
+            let pointer = try #require(try files.readFile(JournaledLogs.path, limit: .max))
+            try files.overwrite("/copy/\(Journal.fileName)", at: 0, with: pointer)
+        }
+        let error = #expect(throws: LogDirectoryError.self) {
+            try JournalReplay.run(in: "/copy", among: [], elsewhere: Self.elsewhere, files)
+        }
+        #expect(error?.description.contains("leave it as it is") == true)
+        #expect(try files.recoveredValues() == all)
+    }
+
+    @Test func journalOfARunningNodeIsNotReplayed() throws {
+        let node = try JournaledLogs(.elsewhere)
+        try node.write("a")
+        let error = #expect(throws: LogDirectoryError.self) { try node.files.replayJournal() }
+        #expect(error?.description.contains("a running node") == true)
+        #expect(try node.write("b") == 1)
+    }
+
+    @Test func journalThatDisappearsElsewhereFailsTheDirectory() throws {
+        let node = try JournaledLogs(.elsewhere)
+        try node.write("a")
+        try node.files.rename("/fast", to: "/unmounted")
+        #expect(throws: FileError.self) { try node.journal.beginCheckpoint() }
+        #expect(node.journal.isReplaced && node.journal.hasFailed)
+    }
+
     @Test func storedPointerIsRead() throws {
         let sample = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "Golden/journal-pointer")
         let files = try TestLog.fileSystem()
         try files.overwrite(JournaledLogs.path, at: 0, with: [UInt8](Data(contentsOf: sample)))
         let found = try JournalSite.find(in: TestLog.root, configured: nil, files)
-        #expect(found.site.path == Self.elsewhere && found.id == 7 && found.isRequired)
+        #expect(found.site.path == Self.elsewhere && found.id == 7)
     }
 
     @Test func readerOfVersionOneRejectsThePointer() throws {

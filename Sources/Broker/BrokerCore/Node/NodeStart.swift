@@ -23,6 +23,12 @@ public enum NodeStart {
         let stored = try StoredMetadata(
             in: options.metadataDirectory, fileSystem, isAlone: options.isAlone)
         let mounts = try MountCheck(options, environment)
+        if options.isAlone,
+            let reason = LogDirectoryScan.misplacedMetadata(
+                in: options.logDirectories, expected: options.metadataDirectory, fileSystem)
+        {
+            throw NodeError(reason)
+        }
         let tiered = TieredTopics(directories: options.logDirectories, fileSystem)
         if let reason = TieredTopics.startFailure(stored.replicasLackingStore(tiered, environment))
         {

@@ -26,9 +26,9 @@ public enum JournalEvent: Sendable {
         case .damaged(let path, let frames, let kept):
             EventMessage(
                 "journal-damaged", .storage, .error,
-                "\(frames) synced writes in the journal of \(path) are damaged; it is kept as "
-                    + "\(kept). Any replica in that log directory may lack acknowledged records, "
-                    + "which only other replicas can restore. Check the disk",
+                "at least \(frames) synced writes in the journal of \(path) are damaged or lost; "
+                    + "it is kept as \(kept). Any replica in that log directory may lack "
+                    + "acknowledged records, which only other replicas can restore. Check the disk",
                 [("path", path), ("writes", "\(frames)"), ("kept", kept)]
             ).unlimited
         case .saturation(let path, isBypassed: true):

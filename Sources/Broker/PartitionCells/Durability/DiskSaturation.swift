@@ -1,8 +1,8 @@
 /// Decides whether a disk lacks the bandwidth to write each batch twice, from the rounds of syncs
 /// alone (ADR 93). Times are monotonic, in ns.
 ///
-/// While the journal's commits are large, slow and back to back, syncing the segments is tried. That
-/// continues for as long as it carries about as much as the journal did. It ends when the load
+/// While the journal's commits are large, slow and back to back, syncing the segments is tried.
+/// That continues for as long as it carries about as much as the journal did. It ends when the load
 /// falls, or when the disk cannot serve a request for each partition.
 package struct DiskSaturation {
     /// The thresholds. Tests and the simulator lower them.

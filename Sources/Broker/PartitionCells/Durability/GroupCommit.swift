@@ -185,6 +185,7 @@ package final class GroupCommit {
     ///
     /// - Throws: if the shutdown must keep the journal. The caller takes the directory offline.
     package func stop() throws(FileError) {
+        journal?.unlock()
         try Journal.checkRemovable(journal, in: directory, fileSystem)
     }
 

@@ -95,6 +95,20 @@ public enum LogDirectoryScan {
             damage: checkpoints.damage)
     }
 
+    /// Returns why a sole voter must not start, if its metadata log is in another directory than
+    /// the configured one. It would start a new log, and take all its replicas for strays.
+    package static func misplacedMetadata(
+        in directories: [String], expected: String, _ fileSystem: any FileSystem
+    ) -> String? {
+        // A directory that cannot be read is reported when it is opened.
+        func hasLog(_ directory: String) -> Bool {
+            (try? fileSystem.status(SmallFile.path(directory, "\(metadataTopic)-0"))) != nil
+        }
+        guard !hasLog(expected), let found = directories.first(where: hasLog) else { return nil }
+        return "the metadata log is in \(found), not in \(expected); set metadata.log.dir="
+            + "\(found), or list that directory first in log.dirs"
+    }
+
     /// Returns the broker epoch that proves a clean shutdown of the whole node, or `nil` unless all
     /// directories are present and agree on it (KIP-966).
     public static func provenBrokerEpoch(

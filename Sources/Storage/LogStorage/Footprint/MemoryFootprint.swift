@@ -6,8 +6,8 @@ import Builtin
 /// each is found through the one before it. A loop over partitions therefore prefetches the next
 /// partition's footprint while it works on the current one.
 ///
-/// The addresses are only hints. They are never dereferenced, so a stale one is harmless. Any thread
-/// may call `prefetch` without a lock.
+/// The addresses are only hints. They are never dereferenced, so a stale one is harmless. Any
+/// thread may call `prefetch` without a lock.
 @safe @usableFromInline package struct MemoryFootprint: ~Copyable, @unchecked Sendable {
     // Safe and Sendable: the struct owns `slots`, checks its indexes, and accesses it atomically.
 

@@ -40,6 +40,8 @@ package final class Journal {
     private var random: SplitMix64
     private var frame: JournalFrameWriter?
     private var file: JournalFile?
+    /// Keeps a copy of the log directory from replaying a file that is elsewhere.
+    private var lock: (any FileLock)?
     /// The first frame that the running checkpoint does not cover.
     private var checkpointEnd: Int64?
     /// Whether a frame has found no room since the last checkpoint.
@@ -158,16 +160,18 @@ package final class Journal {
 
     private func create() throws(FileError) -> JournalFile {
         try Self.checkOwner(self, of: site, fileSystem)
-        try site.withdraw(fileSystem)
+        lock = nil
+        try site.remove(fileSystem)
+        let id = Int64(bitPattern: random.next())
+        try site.point(to: id, fileSystem)
+        if site.isElsewhere { lock = try fileSystem.lock(site.path) }
         let created = try fileSystem.open(site.path, .create)
-        if try created.size > 0 { try created.truncate(to: 0) }
         if !PlantedBug.unnamedJournal.isPlanted {
             try fileSystem.syncDirectory(SmallFile.parent(of: site.path))
         }
         created.bypassCache()
-        let file = try JournalFile(
-            created, id: Int64(bitPattern: random.next()), chunkBytes: chunkBytes)
-        try site.announce(id: file.id, holdsOnlyCopies: tails != nil, fileSystem)
+        let file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
+        if site.isElsewhere || tails != nil { try site.mark(fileSystem) }
         return file
     }
 
@@ -179,9 +183,15 @@ package final class Journal {
 
     // MARK: Checkpoints
 
-    /// Starts a checkpoint of all committed frames. A file that was deleted is created again.
+    /// Starts a checkpoint of all committed frames. A file that was deleted from the log
+    /// directory is created again. Elsewhere, its device may have been unmounted.
     package func beginCheckpoint() throws(FileError) {
-        if try fileSystem.status(site.path) == nil { file = nil }
+        if try fileSystem.status(site.path) == nil {
+            guard !site.isElsewhere || file == nil else {
+                throw Self.disown(self, at: site.path, because: "the file has disappeared")
+            }
+            file = nil
+        }
         do throws(FileError) { try Self.checkOwner(self, of: site, fileSystem) } catch {
             // The check is repeated before the file is removed.
             if !error.isOutOfDescriptors { throw error }
@@ -201,6 +211,7 @@ package final class Journal {
         try Self.checkOwner(self, of: site, fileSystem)
         file = nil
         frame = nil
+        defer { lock = nil }
         try site.remove(fileSystem)
     }
 
@@ -220,6 +231,9 @@ package final class Journal {
             throw disown(journal, at: path, because: "the file was added or replaced after startup")
         }
     }
+
+    /// Lets another process replay the file. No commit may follow.
+    package func unlock() { lock = nil }
 
     /// Throws unless a shutdown may remove the directory's file. The error is never transient.
     package static func checkRemovable(

@@ -51,11 +51,18 @@ package struct JournalReplay {
             try JournalSite.find(in: directory, configured: elsewhere, fileSystem)
         }
         let path = found.site.path
+        if let owner = found.foreign { throw foreign(path, of: owner) }
         guard let size = try io({ () throws(FileError) in try fileSystem.status(path)?.size })
         else {
-            guard !found.isRequired else { throw lost(path, "is missing") }
-            try io { () throws(FileError) in try found.site.withdraw(fileSystem) }
+            guard !found.isRequired else { throw lost(path) }
+            try io { () throws(FileError) in try found.site.remove(fileSystem) }
             return nil
+        }
+        var lock: (any FileLock)?
+        defer { lock?.unlock() }
+        if found.site.isElsewhere {
+            lock = try io { () throws(FileError) in try fileSystem.lock(path) }
+            guard lock != nil else { throw foreign(path, of: "a running node") }
         }
         let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
         let (positions, missing) = try liveFrames(in: file, size: size, found)
@@ -79,12 +86,19 @@ package struct JournalReplay {
             + "acknowledged records"
     }
 
-    private static func lost(_ path: String, _ problem: String) -> LogDirectoryError {
+    private static func lost(_ path: String) -> LogDirectoryError {
         .inconsistent(
-            "\(path) \(problem), but the node did not stop cleanly. Mount its device, or put the "
-                + "file back. Only if it is lost for good, put an empty file in its place: the "
-                + "node then starts without the last records, which only other replicas can restore"
-        )
+            "\(path) is missing, but the node did not stop cleanly. Mount the device that had it, "
+                + "or put the file back. Only if it is lost for good, put an empty file in its "
+                + "place: the node then starts without the last records, which only other "
+                + "replicas can restore")
+    }
+
+    private static func foreign(_ path: String, of owner: String) -> LogDirectoryError {
+        .inconsistent(
+            "\(path) is the journal of \(owner); leave it as it is. If this log directory is a "
+                + "copy, set martlet.journal.dirs to a directory of its own, with the journal that "
+                + "was copied with it")
     }
 
     private static func io<T>(_ body: () throws(FileError) -> T) throws(LogDirectoryError) -> T {
@@ -105,7 +119,10 @@ package struct JournalReplay {
             let frame = try JournalFrame.read(at: position, of: file, fileID: fileID, path: path)
             if let frame {
                 guard frame.fileID == found.id ?? frame.fileID else {
-                    throw lost(path, "is another journal than the one that the node last wrote")
+                    throw .inconsistent(
+                        "\(path) is another journal than the one that this log directory needs; "
+                            + "leave it as it is. Set martlet.journal.dirs to a directory with the "
+                            + "right file, which a mount may have hidden")
                 }
                 fileID = frame.fileID
                 frames.append((frame.sequence, position))

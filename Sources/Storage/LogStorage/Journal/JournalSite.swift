@@ -1,17 +1,14 @@
-import KafkaRecords
 import KafkaWire
 
 /// The place of a log directory's journal, and the entries in the log directory that show that it
 /// must be replayed (docs/reference/formats.md).
 ///
-/// Invariant: the marker and the pointer exist only while the journal does. They are created after
-/// its first block is durable, and removed before it is.
+/// Invariants: the marker exists only while the journal has a durable first block. A journal
+/// elsewhere exists only while the pointer does, so one without a pointer is another node's.
 package struct JournalSite {
     /// An empty directory. Apache Kafka does not start beside one that is not a partition, and
     /// prints its name.
     package static let markerName = "start-martlet-once-to-replay-its-journal"
-    /// The version of a frame that names a journal elsewhere. Martlet 0.2.0 rejects it.
-    private static let pointerVersion: Int32 = 2
 
     /// The log directory.
     let directory: String
@@ -36,27 +33,24 @@ package struct JournalSite {
 
     // MARK: Creating and removing
 
-    /// Durably records that the journal with this ID exists.
-    ///
-    /// - Parameter holdsOnlyCopies: whether segments may lack batches that the journal has.
-    func announce(id: Int64, holdsOnlyCopies: Bool, _ fileSystem: any FileSystem) throws(FileError)
-    {
-        if isElsewhere { try SmallFile.replace(ownPath, with: pointer(id: id), in: fileSystem) }
-        guard isElsewhere || holdsOnlyCopies else { return }
+    /// Durably names a journal that is about to be created elsewhere.
+    func point(to id: Int64, _ fileSystem: any FileSystem) throws(FileError) {
+        guard isElsewhere else { return }
+        let pointer = JournalPointer(id: id, path: path, directory: directory)
+        try SmallFile.replace(ownPath, with: pointer.encoded(), in: fileSystem)
+    }
+
+    /// Durably records that the journal must exist.
+    func mark(_ fileSystem: any FileSystem) throws(FileError) {
         try fileSystem.createDirectory(markerPath)
         if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
     }
 
-    /// Durably removes the marker and the pointer.
-    func withdraw(_ fileSystem: any FileSystem) throws(FileError) {
-        try Self.removeIfPresent(markerPath, fileSystem)
-        if isElsewhere { try Self.removeIfPresent(ownPath, fileSystem) }
-    }
-
     /// Durably removes the journal, with its marker and its pointer.
     func remove(_ fileSystem: any FileSystem) throws(FileError) {
-        try withdraw(fileSystem)
+        try Self.removeIfPresent(markerPath, fileSystem)
         try Self.removeIfPresent(path, fileSystem)
+        if isElsewhere { try Self.removeIfPresent(ownPath, fileSystem) }
     }
 
     private static func removeIfPresent(
@@ -80,11 +74,10 @@ package struct JournalSite {
         if isElsewhere {
             try SmallFile.replace(
                 "\(ownPath).damaged-\(number)", with: Array("\(kept)\n".utf8), in: fileSystem)
-            try withdraw(fileSystem)
         }
         try fileSystem.rename(path, to: kept)
         try fileSystem.syncDirectory(SmallFile.parent(of: path))
-        try withdraw(fileSystem)
+        try remove(fileSystem)
         return kept
     }
 
@@ -93,59 +86,46 @@ package struct JournalSite {
     /// A journal that an earlier process may have left.
     struct Found {
         let site: JournalSite
+        /// Whether the journal must exist, and must have an intact frame.
+        let isRequired: Bool
         /// The journal's ID, if a pointer has it.
         var id: Int64?
-        /// Whether the journal must exist, and must have an intact frame.
-        var isRequired: Bool
+        /// Why the file belongs to another log directory, if it does.
+        var foreign: String?
     }
 
-    /// Returns where the journal of `directory` is, if it has one. The pointer takes precedence,
-    /// because the configuration may have changed.
+    /// Returns where the journal of `directory` is, if it has one. A file at the configured path
+    /// takes precedence over the pointer's, because an operator has moved or copied it there.
     ///
     /// - Parameter configured: where a new journal would be, if not in the log directory.
     static func find(
         in directory: String, configured: String?, _ fileSystem: any FileSystem
     ) throws(FileError) -> Found {
+        func exists(_ path: String) throws(FileError) -> Bool { try fileSystem.status(path) != nil }
         let own = JournalSite(directory)
-        let size = try fileSystem.status(own.path)?.size
-        if let size, size <= JournalFrame.blockBytes,
-            let (id, path) = try pointer(in: fileSystem.open(own.path, .read))
-        {
-            return Found(site: JournalSite(directory, elsewhere: path), id: id, isRequired: true)
-        }
         // Martlet 0.2.0 replays a journal, but leaves its marker.
-        let cleanStop = try fileSystem.status(SmallFile.path(directory, CleanShutdownFile.fileName))
-        let isRequired = try fileSystem.status(own.markerPath) != nil && cleanStop == nil
-        guard size ?? 0 <= JournalFrame.blockBytes, let configured,
-            try fileSystem.status(configured) != nil
-        else { return Found(site: own, isRequired: isRequired) }
-        return Found(site: JournalSite(directory, elsewhere: configured), isRequired: isRequired)
-    }
-
-    private func pointer(id: Int64) -> [UInt8] {
-        var body = WireWriter()
-        body.write(Int32(JournalFrame.headerBytes + path.utf8.count))
-        body.write(id)
-        body.write(Self.pointerVersion)
-        // The two sequence numbers of a frame.
-        body.write(Int64(0))
-        body.write(Int64(0))
-        body.writeRaw(path.utf8)
-        var frame = WireWriter()
-        frame.write(JournalFrame.magic)
-        frame.write(CRC32C.checksum(body.bytes))
-        frame.writeRaw(body.bytes)
-        return frame.toArray()
-    }
-
-    /// Returns `nil` if the file is not an intact pointer.
-    private static func pointer(in file: any StorageFile) throws(FileError) -> (Int64, String)? {
-        guard let (id, bytes) = try JournalFrame.intactBytes(at: 0, of: file, fileID: nil)
-        else { return nil }
-        // Bytes have no padding.
-        let span = unsafe bytes.span.bytes
-        var reader = WireReader(span.extracting(droppingFirst: JournalFrame.versionPosition))
-        guard (try? reader.readInt32()) == pointerVersion else { return nil }
-        return (id, String(decoding: bytes.dropFirst(JournalFrame.headerBytes), as: UTF8.self))
+        let wasClean = try exists(SmallFile.path(directory, CleanShutdownFile.fileName))
+        let isRequired = try exists(own.markerPath) && !wasClean
+        let size = try fileSystem.status(own.path)?.size
+        guard size ?? 0 <= JournalFrame.blockBytes else {
+            return Found(site: own, isRequired: isRequired)
+        }
+        var present: String?
+        if let configured, try exists(configured) { present = configured }
+        guard size != nil, let pointer = try JournalPointer(in: fileSystem.open(own.path, .read))
+        else {
+            let isForeign = present != nil && !isRequired
+            return Found(
+                site: JournalSite(directory, elsewhere: present), isRequired: isRequired,
+                foreign: isForeign ? "another log directory with the same directory.id" : nil)
+        }
+        let site = JournalSite(directory, elsewhere: present ?? pointer.path)
+        var found = Found(site: site, isRequired: isRequired, id: pointer.id)
+        if site.path == pointer.path, pointer.directory != directory,
+            try exists(SmallFile.path(pointer.directory, MetaProperties.fileName))
+        {
+            found.foreign = pointer.directory
+        }
+        return found
     }
 }

@@ -52,8 +52,9 @@ extension LogSegment {
     func slice(_ positions: Range<Int>) throws(FileError) -> FileSlice {
         let isWritten = positions.upperBound <= size - tail.unwrittenCount
         let source: any StorageFile
+        // Without a journal, a batch must not be read before its write has succeeded.
         if !isWritten || positions.count <= SegmentTail.maxUnbudgetedBytes,
-            let block = tail.file(withLast: size - positions.lowerBound)
+            let block = tail.file(withLast: size - positions.lowerBound), block.isBudgeted
         {
             source = block
         } else {

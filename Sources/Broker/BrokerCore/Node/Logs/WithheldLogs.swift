@@ -35,8 +35,9 @@ struct WithheldLogs {
             case .unlisted:
                 (
                     "the log is in \(plan.directory), which log.dirs no longer lists",
-                    "list that directory again, move \(plan.load.path) into a listed one or, to "
-                        + "continue without its records, delete it or unmount its disk"
+                    "list that directory again or, unless it has a \(Journal.fileName) with the "
+                        + "newest records, move \(plan.load.path) into a listed one. To continue "
+                        + "without its records, delete it or unmount its disk"
                 )
             }
         }
