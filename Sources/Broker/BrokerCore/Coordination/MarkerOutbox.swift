@@ -1,3 +1,4 @@
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire

@@ -1,4 +1,5 @@
 import ClusterController
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication

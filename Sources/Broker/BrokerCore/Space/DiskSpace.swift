@@ -29,7 +29,9 @@ public final class DiskSpace: @unchecked Sendable {
         fileSystem = environment.fileSystem
         directories = paths.map(DirectorySpace.init)
         measure()
-        for path in paths { reserves[path] = ReserveFile(in: path, environment) }
+        for path in paths {
+            reserves[path] = ReserveFile(in: path, fileSystem, report: environment.report)
+        }
     }
 
     /// The state of each directory that is online.
@@ -153,7 +155,8 @@ public final class DiskSpace: @unchecked Sendable {
     ///
     /// - Returns: whether the set of full directories has changed since the last call.
     func check(now: ClockReading, _ environment: NodeEnvironment) -> Bool {
-        environment.retainedFiles.measure(now: now.monotonicMs, environment)
+        environment.retainedFiles.measure(
+            now: now.monotonicMs, fileSystem, report: environment.report)
         measure()
         let (states, before) = lock.locked {
             for index in directories.indices { directories[index].resumeIfFreed() }
@@ -170,7 +173,7 @@ public final class DiskSpace: @unchecked Sendable {
                 environment.report(.directory(.space(event)))
             }
             var (reserve, bytes) = lock.locked { (reserves[path], written) }
-            bytes = reserve?.maintain(state, written: bytes, now: now, environment) ?? 0
+            bytes = reserve?.maintain(state, written: bytes, now: now) ?? 0
             _ = lock.locked {
                 written += bytes
                 return reserves[path] == nil ? nil : exchange(&reserves[path], with: reserve)

@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire

@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import Testing
 
 @testable import BrokerCore

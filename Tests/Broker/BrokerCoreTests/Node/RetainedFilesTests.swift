@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import PartitionCells
 import Testing
 
 @testable import BrokerCore

@@ -1,4 +1,5 @@
 import ClusterController
+import ClusterPeers
 import KafkaConfig
 import KafkaProtocol
 import KafkaReplication

@@ -3,6 +3,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Decides which of the logs found at startup are opened, and detects replicas that lost records.
 final class PartitionStartup {

@@ -2,6 +2,7 @@ import BrokerMetrics
 import ClusterController
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The logs that have no other copy and cannot be opened, although no empty log may replace them
 /// (ADR 71). They stay closed and unchanged, and the rest of their directory is served.

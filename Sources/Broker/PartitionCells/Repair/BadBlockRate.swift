@@ -2,17 +2,20 @@ import KafkaReplication
 import LogStorage
 
 /// Distinguishes bad blocks, which are repaired, from a disk whose read errors are widespread.
-struct BadBlockRate {
+package struct BadBlockRate {
     /// The number of segments with bad blocks at which their log directory fails.
-    static let maxSegments = 20
+    package static let maxSegments = 20
     /// The time within which they must be found, in ms.
-    static let windowMs: Int64 = 600_000
+    package static let windowMs: Int64 = 600_000
 
     /// When the recent ones were found (monotonic ms), by log directory.
     private var found: [String: [Int64]] = [:]
 
+    package init() {}
+
     /// Counts a segment. Returns the error with which its directory must fail, if any.
-    mutating func record(_ error: FileError, in directory: String, now: Int64) -> FileError? {
+    package mutating func record(_ error: FileError, in directory: String, now: Int64) -> FileError?
+    {
         let recent = (found[directory] ?? []).filter { now - $0 < Self.windowMs } + [now]
         found[directory] = recent
         guard recent.count >= Self.maxSegments else { return nil }

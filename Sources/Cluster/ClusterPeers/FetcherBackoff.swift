@@ -2,23 +2,25 @@ import KafkaConnection
 import KafkaWire
 
 /// A fetcher's backoff after a request has failed as a whole.
-struct FetcherBackoff {
+package struct FetcherBackoff {
     /// The initial backoff after an error, in ms; it doubles with each further error.
-    static let firstPauseMs: Int64 = 50
+    package static let firstPauseMs: Int64 = 50
 
     /// When to resume (monotonic ns); `nil` if the fetcher is not backing off.
     private var until: Int64?
     /// The number of consecutive failures.
-    private(set) var failures = 0
+    package private(set) var failures = 0
     /// Why the last request failed; `nil` if it succeeded.
-    private(set) var lastFailure: String?
+    package private(set) var lastFailure: String?
     /// Whether the leader has responded since the fetcher last received a partition.
     private var hasResponded = false
 
-    /// Whether the fetcher must not send a request.
-    var isActive: Bool { until != nil }
+    package init() {}
 
-    mutating func succeeded() {
+    /// Whether the fetcher must not send a request.
+    package var isActive: Bool { until != nil }
+
+    package mutating func succeeded() {
         failures = 0
         lastFailure = nil
         hasResponded = true
@@ -30,7 +32,7 @@ struct FetcherBackoff {
     ///   - wasRefused: whether no process listens at the leader's address. If one has responded
     ///     before, it is dead and leads again only in a new epoch, so early retries are futile.
     ///   - maxMs: `replica.fetch.backoff.ms`.
-    mutating func failed(
+    package mutating func failed(
         _ reason: String, wasRefused: Bool, maxMs: Int64, now: ClockReading,
         using random: inout SplitMix64
     ) -> Int64 {
@@ -44,12 +46,12 @@ struct FetcherBackoff {
     }
 
     /// Ends the backoff if its time has passed.
-    mutating func expire(now: ClockReading) {
+    package mutating func expire(now: ClockReading) {
         if let until, until <= now.monotonicNs { self.until = nil }
     }
 
     /// Ends the backoff, because the leader has gained a partition or an epoch and so is alive.
-    mutating func leaderElected() {
+    package mutating func leaderElected() {
         until = nil
         hasResponded = false
     }

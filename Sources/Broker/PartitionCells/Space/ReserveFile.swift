@@ -4,17 +4,19 @@ import LogStorage
 
 /// A file that holds space for the moment when another process fills the disk. The first write
 /// that lacks space empties it and is repeated (`DiscardableFile`). Its contents are never read.
-struct ReserveFile {
+package struct ReserveFile {
     /// The file's name in the log directory.
-    static let name = "martlet.reserve"
+    package static let name = "martlet.reserve"
     /// The file's size, unless a quarter of the directory's limit is less.
-    static let maxBytes: Int64 = 32 << 20
+    package static let maxBytes: Int64 = 32 << 20
     /// How long a node that writes little runs before it creates the file, and how long it waits
     /// after a failure, in ms.
-    static let delayMs: Int64 = 600_000
+    package static let delayMs: Int64 = 600_000
     private static let chunkBytes = 64 << 10
 
     private let path: String
+    private let fileSystem: any FileSystem
+    private let report: @Sendable (NodeEvent) -> Void
     private var file: (any StorageFile)?
     private var discardable: (any DiscardableFile)?
     private var size: Int64 = 0
@@ -24,21 +26,25 @@ struct ReserveFile {
     private var hasFailed = false
 
     /// Opens the file of an earlier run, if there is one, so that startup can use its space.
-    init(in directory: String, _ environment: NodeEnvironment) {
+    package init(
+        in directory: String, _ fileSystem: any FileSystem,
+        report: @escaping @Sendable (NodeEvent) -> Void
+    ) {
         path = "\(directory)/\(Self.name)"
-        let fileSystem = environment.fileSystem
+        self.fileSystem = fileSystem
+        self.report = report
         do throws(FileError) {
             guard let status = try fileSystem.status(path) else { return }
-            try open(fileSystem)
+            try open()
             size = Int64(status.size)
-            if isNeeded(usable: fileSystem.space(of: directory)?.usable) { try remove(fileSystem) }
+            if isNeeded(usable: fileSystem.space(of: directory)?.usable) { try remove() }
         } catch {
-            environment.report(.directory(.space(.reserveFailed(reason: error.description))))
+            report(.directory(.space(.reserveFailed(reason: error.description))))
         }
     }
 
     /// Whether a write has emptied the file, and the owner has yet to react.
-    var isNewlyDiscarded: Bool {
+    package var isNewlyDiscarded: Bool {
         get { !isDiscardKnown && discardable?.isDiscarded == true }
         set { isDiscardKnown = !newValue }
     }
@@ -47,8 +53,8 @@ struct ReserveFile {
     ///
     /// - Parameter written: the bytes that the node has written since it started.
     /// - Returns: the bytes that this call has written.
-    mutating func maintain(
-        _ space: DirectorySpace, written: Int64, now: ClockReading, _ environment: NodeEnvironment
+    package mutating func maintain(
+        _ space: DirectorySpace, written: Int64, now: ClockReading
     ) -> Int64 {
         let due = dueMs ?? now.monotonicMs + Self.delayMs
         dueMs = due
@@ -56,20 +62,20 @@ struct ReserveFile {
         do throws(FileError) {
             let isEmptied = discardable?.isDiscarded == true && isDiscardKnown
             if file != nil, target == 0 || isEmptied || isNeeded(usable: space.usable) {
-                try remove(environment.fileSystem)
+                try remove()
             }
             let isUrgent = written >= Self.maxBytes || space.usable / 3 < space.limit
             guard size < target / 2, space.usable - target >= space.resumeBytes,
                 now.monotonicMs >= due || isUrgent && !hasFailed
             else { return 0 }
-            try fill(to: Int(target), seed: now.wallMs, environment.fileSystem)
+            try fill(to: Int(target), seed: now.wallMs)
             size = target
             hasFailed = false
             return target
         } catch {
             dueMs = now.monotonicMs + Self.delayMs
             hasFailed = true
-            environment.report(.directory(.space(.reserveFailed(reason: error.description))))
+            report(.directory(.space(.reserveFailed(reason: error.description))))
             return 0
         }
     }
@@ -77,14 +83,14 @@ struct ReserveFile {
     /// The process that fills the disk would take any space that is released earlier.
     private func isNeeded(usable: Int64?) -> Bool { usable ?? .max < size / 64 }
 
-    private mutating func open(_ fileSystem: any FileSystem) throws(FileError) {
+    private mutating func open() throws(FileError) {
         file = try fileSystem.open(path, .create)
         discardable = file as? any DiscardableFile
         discardable?.allowDiscarding()
         isDiscardKnown = false
     }
 
-    private mutating func remove(_ fileSystem: any FileSystem) throws(FileError) {
+    private mutating func remove() throws(FileError) {
         file = nil
         discardable = nil
         size = 0
@@ -92,10 +98,8 @@ struct ReserveFile {
     }
 
     /// Writes random bytes, because a compressing file system needs no space for zeros.
-    private mutating func fill(
-        to target: Int, seed: Int64, _ fileSystem: any FileSystem
-    ) throws(FileError) {
-        if file == nil { try open(fileSystem) }
+    private mutating func fill(to target: Int, seed: Int64) throws(FileError) {
+        if file == nil { try open() }
         var random = SplitMix64(seed: UInt64(bitPattern: seed))
         var words = [UInt64](repeating: 0, count: min(target + 7, Self.chunkBytes) / 8)
         for position in stride(from: 0, to: target, by: Self.chunkBytes) {

@@ -1,12 +1,10 @@
-import ClusterController
-
 /// Recently fenced brokers, which Metadata responses keep listing for a short time.
 ///
 /// A client that learns of a partition's new leader and of the old leader's removal at the same
 /// time closes the old connection first, which can trigger another leader lookup; librdkafka loses
 /// a second that way. So leadership moves first, and the address is removed later. These brokers
 /// are not included anywhere else.
-struct LingeringBrokers {
+package struct LingeringBrokers {
     /// The brokers that expire at one time.
     private struct Group {
         /// The expiry time, in monotonic ms.
@@ -16,19 +14,21 @@ struct LingeringBrokers {
 
     /// The groups, in order of expiry.
     private var groups: [Group] = []
-    private(set) var ids: Set<Int32> = []
+    package private(set) var ids: Set<Int32> = []
 
     /// How long a fenced broker stays listed. This is longer than clients need to look up the new
     /// leaders.
-    static let lingerMs: Int64 = 3000
+    package static let lingerMs: Int64 = 3000
     /// How much longer a broker may stay listed while others are. Each expiry publishes a view, so
     /// the brokers that are fenced within this time expire together.
-    static let groupingMs: Int64 = 1000
+    package static let groupingMs: Int64 = 1000
 
-    var nextExpiry: Int64 { groups.first?.until ?? .max }
+    package init() {}
+
+    package var nextExpiry: Int64 { groups.first?.until ?? .max }
 
     /// Adds the brokers that were just fenced and removes those that no longer are.
-    mutating func update(
+    package mutating func update(
         _ changed: Set<Int32>, before: MetadataImage, after: MetadataImage, now: Int64
     ) {
         var fenced: [Int32] = []
@@ -51,7 +51,7 @@ struct LingeringBrokers {
     }
 
     /// Removes the expired entries and returns whether there were any.
-    mutating func expire(now: Int64) -> Bool {
+    package mutating func expire(now: Int64) -> Bool {
         let count = ids.count
         while let group = groups.first, group.until <= now {
             ids.subtract(group.ids)

@@ -1,7 +1,7 @@
 import KafkaWire
 
 /// The reason for a write, which determines how much free space must remain after it.
-enum SpaceUse {
+package enum SpaceUse {
     /// A copy of a replica that is moving to the directory. It never makes the directory full.
     case move
     /// Produced records, and those that a withdrawn follower fetches.
@@ -16,37 +16,37 @@ enum SpaceUse {
 }
 
 /// The free space of one directory's file system, and whether the directory is full (ADR 60).
-struct DirectorySpace {
+package struct DirectorySpace {
     /// The largest default of `martlet.disk.min.free.bytes`.
-    static let maxDefaultLimit: Int64 = 1 << 30
+    package static let maxDefaultLimit: Int64 = 1 << 30
     /// A rejected batch makes a directory full only if it is within this size or the limit.
     private static let maxWantedBytes: Int64 = 2 << 20
 
-    let path: String
+    package let path: String
     /// The free bytes below which the directory is full; 0 if there is no limit or no measurement.
-    private(set) var limit: Int64 = 0
+    package private(set) var limit: Int64 = 0
     /// The free bytes at the last measurement.
-    private(set) var usable: Int64 = 0
-    private(set) var isFull = false
+    package private(set) var usable: Int64 = 0
+    package private(set) var isFull = false
     private var total: Int64 = 0
     /// The bytes that the node had written before that measurement.
     private var writtenBefore: Int64 = 0
     /// The size of the batch that did not fit. Smaller ones must not overtake it.
     private var wanted: Int64 = 0
 
-    init(path: String) { self.path = path }
+    package init(path: String) { self.path = path }
 
     /// Returns the limit that a value of `martlet.disk.min.free.bytes` sets on a file system.
-    static func limit(configured: Int64, total: Int64) -> Int64 {
+    package static func limit(configured: Int64, total: Int64) -> Int64 {
         guard total > 0 else { return 0 }
         return configured < 0 ? min(maxDefaultLimit, total / 20) : min(configured, total)
     }
 
     /// The free bytes from which a full directory accepts records again.
-    var resumeBytes: Int64 { limit.saturatingSum(limit / 4 + wanted) }
+    package var resumeBytes: Int64 { limit.saturatingSum(limit / 4 + wanted) }
 
     /// Applies `martlet.disk.min.free.bytes`. A new limit applies without hysteresis.
-    mutating func configure(_ configured: Int64) {
+    package mutating func configure(_ configured: Int64) {
         let new = Self.limit(configured: configured, total: total)
         limit = new
         wanted = 0
@@ -54,7 +54,7 @@ struct DirectorySpace {
     }
 
     /// Records a measurement that started when the node had written `written` bytes.
-    mutating func measured(
+    package mutating func measured(
         _ space: (total: Int64, usable: Int64)?, configured: Int64, written: Int64
     ) {
         (total, usable) = space ?? (0, 0)
@@ -67,7 +67,7 @@ struct DirectorySpace {
     }
 
     /// Accepts records again if enough space has been freed.
-    mutating func resumeIfFreed() {
+    package mutating func resumeIfFreed() {
         guard isFull, limit == 0 || usable >= resumeBytes, !PlantedBug.foreverFull.isPlanted
         else { return }
         isFull = false
@@ -76,7 +76,7 @@ struct DirectorySpace {
 
     /// Returns the estimated bytes that `use` may still take. Directories may share a file system,
     /// so everything that the node has written since the measurement counts.
-    func room(for use: SpaceUse, written: Int64) -> Int64 {
+    package func room(for use: SpaceUse, written: Int64) -> Int64 {
         guard limit > 0 else { return .max }
         let free = usable - (written - writtenBefore)
         return switch use {
@@ -88,12 +88,12 @@ struct DirectorySpace {
     }
 
     /// Records that a batch did not fit. The next measurement may make the directory full.
-    mutating func rejected(_ bytes: Int64) {
+    package mutating func rejected(_ bytes: Int64) {
         if !isFull, bytes <= max(limit, Self.maxWantedBytes) { wanted = max(wanted, bytes) }
     }
 
     /// Returns whether the estimate is too old. It omits indexes, the journal and other processes.
-    func needsMeasurement(written: Int64) -> Bool {
+    package func needsMeasurement(written: Int64) -> Bool {
         limit > 0
             && (wanted > 0 && !isFull
                 || written - writtenBefore > max((usable - limit) / 4, limit / 64))
