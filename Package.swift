@@ -56,6 +56,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
     core("Wire/NodeStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
+    core("Wire/Rebalancing", ["KafkaWire"]),
     core("Wire/RecordDigests", ["KafkaRecords", "KafkaWire"]),
     core("Formats/Iceberg", ["KafkaRecords", "KafkaText", "SchemaLanguages"]),
     core("Formats/MartletParquet", ["KafkaRecords", "KafkaText"]),
@@ -112,6 +113,12 @@ let swiftTargets: [Target] = [
             "MartletObjectStore", "NIOCore", "NIOSSL", "PosixFiles", "RemoteLog",
         ]),
     core(
+        "Cluster/ClusterBalancer",
+        [
+            "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaText", "KafkaWire",
+            "NodeStatus", "Rebalancing",
+        ]),
+    core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "NodeStatus"]),
     core(
@@ -151,7 +158,8 @@ let swiftTargets: [Target] = [
     core(
         "Broker/BrokerCore",
         [
-            "BrokerMetrics", "ClusterController", "ClusterLinks", "ClusterPeers", "DequeModule",
+            "BrokerMetrics", "ClusterBalancer", "ClusterController", "ClusterLinks", "ClusterPeers",
+            "DequeModule",
             "HeapModule", "KafkaConfig", "KafkaConnection", "KafkaCoordinators", "KafkaProtocol",
             "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MetadataQuorum", "NodeStatus", "PartitionCells", "RemoteLog",
@@ -196,7 +204,7 @@ let swiftTargets: [Target] = [
         "Client/BlockingAdmin",
         [
             "CommandBasics", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "NodeStatus",
+            "MartletClient", "NodeStatus", "Rebalancing",
         ]),
     core(
         "Client/ClientCore",
@@ -221,7 +229,6 @@ let swiftTargets: [Target] = [
             "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "NIOCore", "NIOPosix",
             "NIOSSL", "NIOTLS", "ServiceLifecycle", "Tracing",
         ]),
-    shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
     shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
     shell("Streams/DiskStates", ["CMartletLMDB", "StreamsCore"]),
@@ -591,7 +598,7 @@ let testTargets: [Target] = [
         "Client/MartletClient",
         ["InMemoryTracing", "MartletTesting", "MetricsTestKit", "TestSupport"]),
     tests("Client/ClusterFile", ["KafkaWire"]),
-    tests("Client/Rebalancing"),
+    tests("Wire/Rebalancing"),
     tests("Client/RecordDecoding", ["TestSupport"]),
     tests("Client/SharedFetching", ["MartletTesting"]),
     tests("Streams/DiskStates", ["ClientCore", "KafkaWire"]),

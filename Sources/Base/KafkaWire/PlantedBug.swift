@@ -242,6 +242,17 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case linkMissedLateRecord = "link-missed-late-record"
     /// The offsets of a topic that the source has recreated are copied to the old one's copy.
     case linkForeignOffsets = "link-foreign-offsets"
+    // Balancer
+    /// The brokers of an offline rack are replaced.
+    case balancerIgnoredOutage = "balancer-ignored-outage"
+    /// Moves start between the restarts of a rolling restart.
+    case balancerIgnoredRestart = "balancer-ignored-restart"
+    /// A partition with known damage is moved.
+    case balancerIgnoredDamage = "balancer-ignored-damage"
+    /// A move removes the old replica before the new one is in sync.
+    case balancerHastyRemoval = "balancer-hasty-removal"
+    /// A replacement continues although its broker has returned.
+    case balancerKeptReplacement = "balancer-kept-replacement"
     // Connections
     /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"

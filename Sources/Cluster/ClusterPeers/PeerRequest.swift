@@ -45,6 +45,8 @@ public enum PeerLane: Hashable, Sendable {
     case recoveryPoint
     /// Queries for the offsets of tables, whose responses wait for replication.
     case tableOffsets
+    /// Requests for the reports of the balancer, whose responses wait for disks.
+    case balancer
     /// Fetches of the replica fetcher with this number.
     case replica(Int32)
 }

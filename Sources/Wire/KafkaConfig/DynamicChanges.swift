@@ -55,6 +55,10 @@ extension BrokerConfigs {
         "remote.log.manager.fetch.max.bytes.per.second", "remote.log.reader.threads",
         "replica.alter.log.dirs.io.max.bytes.per.second",
         "transaction.partition.verification.enable", "unclean.leader.election.enable",
+        "martlet.balance", "martlet.balance.bytes.per.second", "martlet.balance.disk.percent",
+        "martlet.balance.interval.ms", "martlet.balance.leader.rack", "martlet.balance.max.moves",
+        "martlet.balance.paused", "martlet.balance.remove.brokers",
+        "martlet.balance.replace.after.ms", "martlet.balance.state",
     ]
 }
 

@@ -13,6 +13,8 @@ package enum StatusKey: String, CaseIterable, Sendable {
     case pointStep = "martlet.remote.recovery.step"
     /// An incompatible digest or message needs another key.
     case comparison = "martlet.scrub.compare"
+    case balancer = "martlet.balance.status"
+    case brokerLoad = "martlet.balance.load"
 
     /// The config resource that a request names. The raw values are the protocol's codes.
     package enum Resource: Int8, Sendable {
@@ -87,6 +89,16 @@ package enum StatusKey: String, CaseIterable, Sendable {
             Definition(
                 needs: [.clusterAction], arguments: "the step, as JSON",
                 purpose: "Between brokers: performs one step of a comparison of replicas.")
+        case .balancer:
+            Definition(
+                needs: [.describeConfigs],
+                purpose: "Returns the balancer's activity and moves, if the broker runs it.")
+        case .brokerLoad:
+            Definition(
+                needs: [.clusterAction], arguments: "`all` or `moving`",
+                purpose:
+                    "Between brokers: returns disk space, damage, and the sizes and traffic of "
+                    + "partitions.")
         }
     }
 

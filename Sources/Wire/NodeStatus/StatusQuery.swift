@@ -56,6 +56,11 @@ extension StatusQuery<BackupStatus> {
     }
 }
 
+extension StatusQuery<BalancerStatus> {
+    /// The query for the balancer, which only the broker that runs it reports.
+    package static var balancer: Self { Self(.balancer) { BalancerStatus(entries: $0) } }
+}
+
 extension StatusQuery<ScrubStatus> {
     /// The query for the broker's scrubber, repairs and comparisons.
     package static var scrub: Self { Self(.scrub) { ScrubStatus(entries: $0) } }

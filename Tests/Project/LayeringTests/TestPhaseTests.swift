@@ -6,7 +6,7 @@ import Testing
 @Suite struct TestPhaseTests {
     /// The modules other than cores that have no socket or timer.
     private static let passive: Set<String> = [
-        "DiskStates", "Foundation", "PosixFiles", "Rebalancing",
+        "DiskStates", "Foundation", "PosixFiles",
         "Synchronization", "TableTestSupport", "TestSupport", "Testing", "protocolgen",
     ]
     /// The identifiers with which a test suspends, reads a clock or opens a socket.

@@ -141,8 +141,8 @@ enum ControllerWork: Sendable {
     /// The response is built from the result and from this node's metadata at that time.
     case createTopics(
         CreateTopicsRequest, @Sendable (CreateTopicsResponse, Controller) -> WaitResult)
-    /// Sends the steps of a link to the active controller. The response is `nil` if it is unknown.
-    case linkSteps(
+    /// Sends a link's or the balancer's steps to the controller. An unknown response is `nil`.
+    case steps(
         IncrementalAlterConfigsRequest, @Sendable (IncrementalAlterConfigsResponse?) -> WaitResult)
     /// A request from another node to this member of the metadata quorum, and when it arrived
     /// (monotonic ms).

@@ -78,7 +78,7 @@ final class LoopLinkHost: LinkHost {
         then: @escaping (IncrementalAlterConfigsResponse?) -> Void
     ) {
         let callback = loop.delayed.callback(timed(then))
-        let work = ControllerWork.linkSteps(request) { callback.result($0) }
+        let work = ControllerWork.steps(request) { callback.result($0) }
         loop.emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
     }
 

@@ -48,6 +48,7 @@ public final class BrokerLoop {
     private let tableOffsets = TableOffsetPoll()
     private lazy var comparisons = view.scrub?.comparisons.map { LoopComparisonHost(self, $0) }
     private var links: LoopLinks?
+    private var balancer: LoopBalancer?
     let meter = LoopMeter()
     var traffic = TrafficCounter()
     private var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
@@ -69,6 +70,7 @@ public final class BrokerLoop {
         repairs.viewChanged(on: self)
         tableOffsets.viewChanged(on: self)
         followLinks()
+        followBalancer()
     }
 
     // MARK: Events
@@ -199,10 +201,16 @@ public final class BrokerLoop {
         repairs.viewChanged(on: self)
         tableOffsets.viewChanged(on: self)
         followLinks()
+        followBalancer()
     }
 
     private func followLinks() {
         if links != nil || !view.links.links.isEmpty { startedLinks().viewChanged(on: self) }
+    }
+
+    private func followBalancer() {
+        balancer = balancer ?? view.balancer.map { LoopBalancer(self, $0.board) }
+        balancer?.viewChanged()
     }
 
     /// Returns the loop's part for links, which it creates on first use.

@@ -75,6 +75,7 @@ public final class BrokerView: Sendable {
     /// The links to other clusters, and this broker's status of them once there has been one.
     let links: ConfiguredLinks
     let linkBoard: LinkBoard?
+    let balancer: BalancerView?
     /// The limits on the state that clients create.
     let items: ItemLedger?
     private let idsByName: ShardedDictionary<UTF8Key, KafkaUUID>
@@ -102,7 +103,7 @@ public final class BrokerView: Sendable {
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
         coordination: CoordinationSettings? = nil, links: ConfiguredLinks = ConfiguredLinks(),
-        linkBoard: LinkBoard? = nil, items: ItemLedger? = nil
+        linkBoard: LinkBoard? = nil, balancer: BalancerView? = nil, items: ItemLedger? = nil
     ) {
         self.controller = controller
         self.activeController = activeController
@@ -136,6 +137,7 @@ public final class BrokerView: Sendable {
         self.history = history
         self.links = links
         self.linkBoard = linkBoard
+        self.balancer = balancer
         self.items = items
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions

@@ -255,7 +255,7 @@ public final class NodeController {
                 }
                 context.complete(ticket, with: convert(created, metadata.controller))
             }
-        case .linkSteps(let request, let convert):
+        case .steps(let request, let convert):
             channel.send(request) { [unowned self] in
                 context.complete(ticket, with: convert(try? $0.get()))
             }

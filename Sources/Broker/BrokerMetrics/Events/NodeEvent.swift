@@ -22,6 +22,7 @@ public enum NodeEvent: Sendable {
     case source(SourceEvent)
     case link(LinkEvent)
     case limit(LimitEvent)
+    case balancer(BalancerEvent)
 
     /// The event's log entry.
     public var words: EventMessage {
@@ -47,6 +48,7 @@ public enum NodeEvent: Sendable {
         case .source(let event): event.message
         case .link(let event): event.message
         case .limit(let event): event.message
+        case .balancer(let event): event.message
         }
     }
 }

@@ -78,6 +78,7 @@ extension Controller {
         case .broker:
             try validateBroker(configs, of: resource)
             try checkTiering(ConfigSet(configs), ofBroker: resource)
+            try checkBalancerKeys(ConfigSet(configs), of: resource)
         case .group: try validateGroup(configs)
         case .clientMetrics: try ConfigSchema.validateClientMetrics(configs)
         default: break

@@ -17,7 +17,7 @@ extension Controller {
     /// change these keys.
     static func isPreserved(_ key: String) -> Bool {
         key == sourceKey.name || key == deletingKey.name || stateKeys.contains(key)
-            || isLinkKey(key)
+            || isLinkKey(key) || key == BalancerState.key.name
     }
 
     /// The reason why no topic can enable tiered storage, with the remedy; `nil` if there is none.

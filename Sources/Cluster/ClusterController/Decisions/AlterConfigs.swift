@@ -302,7 +302,7 @@ extension Controller {
     }
 
     /// Returns a node that would ignore or drop a feature's keys, such as one of Apache Kafka.
-    func node(lacking name: String) -> String? {
+    package func node(lacking name: String) -> String? {
         if let broker = image.sortedBrokers.first(where: { $0.features[name] == nil }) {
             return "broker \(broker.id)"
         }

@@ -37,6 +37,7 @@ extension Controller {
             }
             decision.response.responses.append(results)
         }
+        decision.records += recordsYielding(to: decision.response)
         decision.records += recordsMarking(manualReplicas: chosen)
         return decision
     }

@@ -30,6 +30,8 @@ public struct MetadataDelta: Equatable, Sendable {
     public internal(set) var scram = false
     public internal(set) var delegationTokens = false
     public internal(set) var producerIDs = false
+    /// Whether `BalancerState` changed. It is a config, but changes too often to be in `configs`.
+    package internal(set) var balancer = false
 
     public init() {}
 

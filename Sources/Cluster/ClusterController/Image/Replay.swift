@@ -23,6 +23,9 @@ extension MetadataImage {
             try replaySecurity(record, noting: &delta)
         case .beginTransactionRecord, .endTransactionRecord, .abortTransactionRecord:
             try replayTransaction(record, noting: &delta)
+        case .configRecord(let record) where record.holdsBalancerState:
+            configs.apply(record)
+            delta.balancer = true
         case .configRecord(let record):
             configs.apply(record)
             delta.configs.insert(

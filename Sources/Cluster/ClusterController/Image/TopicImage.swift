@@ -74,7 +74,7 @@ public struct LeaderCounts: Equatable, Sendable {
     /// The number of partitions that their preferred leader does not lead.
     public private(set) var imbalanced = 0
     /// The number of partitions that are being reassigned.
-    private(set) var reassigning = 0
+    package private(set) var reassigning = 0
 
     mutating func apply(_ transition: PartitionTransition) {
         if let old = transition.old { count(old, as: -1) }

@@ -79,6 +79,13 @@ extension TopicsImage {
         return found.sorted { UTF8Key($0.topic.name) < UTF8Key($1.topic.name) }
     }
 
+    /// Returns the lowest of `brokers` that has a replica.
+    func firstWithReplicas(among brokers: Set<Int32>) -> Int32? {
+        guard !brokers.isEmpty else { return nil }
+        let index = index.value ?? makeIndex()
+        return brokers.sorted().first { !index.partitions(on: [$0]).isEmpty }
+    }
+
     /// Returns whether `broker` leads any partition.
     func hasPartition(ledBy broker: Int32) -> Bool {
         !partitions(on: [broker]) { $0.leader == broker }.isEmpty

@@ -3,7 +3,8 @@ public enum BrokerConfigs {
     /// Every key, including internal and dynamic-only ones.
     public static let all: [ConfigDefinition] =
         node + network + log + replication + groups + shareGroups + transactions + tieredStorage
-        + quotas + security + sasl + martlet + healing + limits + remoteStore + TableConfigs.node
+        + quotas + security + sasl + martlet + healing + balancer + limits + remoteStore
+        + TableConfigs.node
 
     private static let byName = ConfigTable(all)
 
@@ -28,6 +29,7 @@ public enum BrokerConfigs {
         "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
         "martlet.links.deleted.topics", "martlet.repair.accepted.loss", "martlet.scrub.request",
         "martlet.remote.grace.periods", "replica.alter.log.dirs.io.max.bytes.per.second",
+        "martlet.balance.paused", "martlet.balance.remove.brokers", "martlet.balance.state",
     ]
 
     /// Keys of TLS stores that may change dynamically only with a listener prefix.

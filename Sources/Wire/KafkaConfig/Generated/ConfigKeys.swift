@@ -16,6 +16,7 @@ extension ConfigKey<Bool> {
     public static var groupStreamsAssignorOffloadEnable: Self { Self("group.streams.assignor.offload.enable") }
     public static var logCleanerEnable: Self { Self("log.cleaner.enable") }
     public static var logPreallocate: Self { Self("log.preallocate") }
+    public static var martletBalancePaused: Self { Self("martlet.balance.paused") }
     public static var martletConnectEnabled: Self { Self("martlet.connect.enabled") }
     public static var martletGatewayReadOnly: Self { Self("martlet.gateway.read.only") }
     public static var martletReadOnly: Self { Self("martlet.read.only") }
@@ -198,6 +199,11 @@ extension ConfigKey<Int64> {
     public static var logRollJitterHours: Self { Self("log.roll.jitter.hours") }
     public static var logSegmentBytes: Self { Self("log.segment.bytes") }
     public static var logSegmentDeleteDelayMs: Self { Self("log.segment.delete.delay.ms") }
+    public static var martletBalanceBytesPerSecond: Self { Self("martlet.balance.bytes.per.second") }
+    public static var martletBalanceDiskPercent: Self { Self("martlet.balance.disk.percent") }
+    public static var martletBalanceIntervalMs: Self { Self("martlet.balance.interval.ms") }
+    public static var martletBalanceMaxMoves: Self { Self("martlet.balance.max.moves") }
+    public static var martletBalanceReplaceAfterMs: Self { Self("martlet.balance.replace.after.ms") }
     public static var martletConnectMemoryMax: Self { Self("martlet.connect.memory.max") }
     public static var martletDiskMinFreeBytes: Self { Self("martlet.disk.min.free.bytes") }
     public static var martletDiskStallMs: Self { Self("martlet.disk.stall.ms") }
@@ -414,6 +420,9 @@ extension ConfigKey<String> {
     public static var logMessageTimestampType: Self { Self("log.message.timestamp.type") }
     public static var martletAdminListener: Self { Self("martlet.admin.listener") }
     public static var martletAuditLog: Self { Self("martlet.audit.log") }
+    public static var martletBalance: Self { Self("martlet.balance") }
+    public static var martletBalanceLeaderRack: Self { Self("martlet.balance.leader.rack") }
+    public static var martletBalanceState: Self { Self("martlet.balance.state") }
     public static var martletDurability: Self { Self("martlet.durability") }
     public static var martletGatewayListener: Self { Self("martlet.gateway.listener") }
     public static var martletGatewayPathPrefix: Self { Self("martlet.gateway.path.prefix") }
@@ -550,6 +559,7 @@ extension ConfigKey<[String]?> {
     public static var advertisedListeners: Self { Self("advertised.listeners") }
     public static var earlyStartListeners: Self { Self("early.start.listeners") }
     public static var logDirs: Self { Self("log.dirs") }
+    public static var martletBalanceRemoveBrokers: Self { Self("martlet.balance.remove.brokers") }
     public static var martletGatewayAllowedOrigins: Self { Self("martlet.gateway.allowed.origins") }
     public static var martletInternalTopics: Self { Self("martlet.internal.topics") }
     public static var martletJournalDirs: Self { Self("martlet.journal.dirs") }

@@ -35,7 +35,8 @@ extension AlterConfigsResponse.AlterConfigsResourceResponse: ResponseItem {}
 extension IncrementalAlterConfigsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, random in
-            altersLinks
+            if isBalancerStep { return controller.takeBalancerStep(self, allows: context.allows) }
+            return altersLinks
                 ? controller.alterLinks(self, context: context, using: &random)
                 : controller.incrementalAlterConfigs(self, allows: context.allows)
         }

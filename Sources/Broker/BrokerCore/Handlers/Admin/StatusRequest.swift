@@ -1,3 +1,4 @@
+import ClusterBalancer
 import ClusterController
 import KafkaProtocol
 import KafkaReplication
@@ -70,6 +71,11 @@ struct StatusRequest {
             entries = { [all = status?.entries ?? []] _ in all }
         case .recoveryPoint: entries = { [recoveryPointEntries] _ in recoveryPointEntries }
         case .link: entries = linkEntries
+        case .balancer:
+            var status = view.balancerStatus
+            status?.hide(unless: mayDescribe)
+            entries = { [all = status?.entries ?? []] _ in all }
+        case .brokerLoad: return fixed(startLoadReport())
         case .linkDryRun: return fixed(startDryRun())
         case .backup, .pointStep: return fixed(startPointWork())
         case .comparison: return fixed(startComparisonStep())
@@ -94,6 +100,20 @@ struct StatusRequest {
         (loop.view.shares?.cells(of: resource.resourceName) ?? [])
             .filter { mayDescribe($0.partition.topicPartition.topic) }
             .compactMap { $0.report(now: context.now)?.status.entry }
+    }
+
+    /// Responds from an I/O thread, because the report measures the disks.
+    private func startLoadReport() -> Result? {
+        guard let scope = arguments.first.flatMap(BrokerLoad.Scope.init) else {
+            return failure(.invalidRequest, "\(key.rawValue) needs the argument all or moving.")
+        }
+        let empty = success([])
+        loop.inBackground(context) { [view = loop.view, nowMs = context.now.monotonicMs] _ in
+            var result = empty
+            result.configs = Self.configs(view.load(scope, nowMs: nowMs).entries)
+            return DescribeConfigsResponse(results: [result])
+        }
+        return nil
     }
 
     /// Returns whether the requester has a permission on the cluster, without auditing a denial.

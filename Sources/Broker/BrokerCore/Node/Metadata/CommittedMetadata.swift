@@ -136,7 +136,7 @@ final class CommittedMetadata {
         }
         if stores.source != nil { names.append(SupportedFeatures.remoteSource) }
         names += [SupportedFeatures.withdrawals, SupportedFeatures.links]
-        names.append(SupportedFeatures.linkVerdicts)
+        names += [SupportedFeatures.linkVerdicts, SupportedFeatures.balancer]
         if context.options.writesTables { names.append(SupportedFeatures.tableWriter) }
         return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
     }

@@ -32,6 +32,9 @@ final class ViewBuilder {
     /// The parsed links; `nil` until the first view.
     private var links: ConfiguredLinks?
     private var linkBoard: LinkBoard?
+    private var balancer: BalancerView?
+    private var isBalancerOutdated = true
+    private lazy var balancerBoard = BalancerBoard(makeLock: context.environment.makeLock)
     /// The last reported `min.insync.replicas` that overrides the static one.
     private var reportedMinISR: Int64?
 
@@ -63,6 +66,7 @@ final class ViewBuilder {
         {
             knownSettings = nil
         }
+        if changesOwnConfigs || delta.balancer { isBalancerOutdated = true }
         if changesOwnConfigs { reportSkippedConfigs() }
         if kraftVersion != quorum.committedKRaftVersion {
             kraftVersion = quorum.committedKRaftVersion
@@ -108,6 +112,9 @@ final class ViewBuilder {
         if linkBoard == nil, !links.links.isEmpty || !links.unreadable.isEmpty {
             linkBoard = LinkBoard(lock: environment.makeLock())
         }
+        if exchange(&isBalancerOutdated, with: false) {
+            balancer = BalancerView(metadata.controller) { balancerBoard }
+        }
         return BrokerView(
             controller: metadata.controller, activeController: activeController,
             heartbeats: heartbeats, imageOffset: metadata.lastOffset, settings: settings.broker,
@@ -127,7 +134,7 @@ final class ViewBuilder {
             history: history, topicChanges: coordinators.topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
             coordination: settings.coordination, links: links, linkBoard: linkBoard,
-            items: environment.items)
+            balancer: balancer, items: environment.items)
     }
 
     private var otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] {

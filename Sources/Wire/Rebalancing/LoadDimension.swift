@@ -26,8 +26,9 @@ struct LoadDimension {
             upper = mean * (1 + goals.tolerance) + slack
             lower = mean * (1 - goals.tolerance) - slack
         case .replicas:
-            upper = max(mean.rounded(.up), (mean * (1 + goals.tolerance)).rounded(.down))
-            lower = min(mean.rounded(.down), (mean * (1 - goals.tolerance)).rounded(.up))
+            let counts = RebalanceGoals.balancedCounts(around: mean, tolerance: goals.tolerance)
+            upper = Double(counts.upperBound)
+            lower = Double(counts.lowerBound)
         }
     }
 

@@ -7,7 +7,16 @@ package struct LayoutBroker: Equatable, Sendable {
     /// Size of its disks in bytes; `nil` while that is unknown.
     package var capacity: Int64?
     /// False for brokers that are offline or whose directories are all cordoned.
-    package var takesReplicas = true
+    package var takesReplicas: Bool
+
+    package init(
+        id: Int32, rack: String? = nil, capacity: Int64? = nil, takesReplicas: Bool = true
+    ) {
+        self.id = id
+        self.rack = rack
+        self.capacity = capacity
+        self.takesReplicas = takesReplicas
+    }
 }
 
 /// A partition with its replicas, the preferred leader first.
@@ -15,11 +24,22 @@ package struct LayoutPartition: Equatable, Sendable {
     package var id: TopicPartition
     package var replicas: [Int32]
     /// The size of one replica in bytes.
-    package var size: Int64 = 0
+    package var size: Int64
     /// Whether a rebalance plan may change this partition's replicas.
-    package var isMovable = true
+    package var isMovable: Bool
     /// The bytes that a new replica of a tiered partition copies; `nil` if it is not tiered.
     package var tailBytes: Int64?
+
+    package init(
+        id: TopicPartition, replicas: [Int32], size: Int64 = 0, isMovable: Bool = true,
+        tailBytes: Int64? = nil
+    ) {
+        self.id = id
+        self.replicas = replicas
+        self.size = size
+        self.isMovable = isMovable
+        self.tailBytes = tailBytes
+    }
 
     /// The number of bytes that a new replica copies.
     var copyBytes: Int64 { tailBytes ?? size }
@@ -29,12 +49,17 @@ package struct LayoutPartition: Equatable, Sendable {
 package struct ClusterLayout: Equatable, Sendable {
     package var brokers: [LayoutBroker]
     package var partitions: [LayoutPartition]
+
+    package init(brokers: [LayoutBroker], partitions: [LayoutPartition]) {
+        self.brokers = brokers
+        self.partitions = partitions
+    }
 }
 
 /// The goals of a rebalance.
 ///
-/// If `drained` and `filled` are both empty, all brokers are balanced. With only `drained`, just
-/// the replicas on those brokers move. With `filled`, replicas move only to those brokers.
+/// If `drained`, `evicted` and `filled` are empty, all brokers are balanced. Without `filled`, just
+/// the drained and evicted replicas move. With `filled`, replicas move only to those brokers.
 package struct RebalanceGoals: Equatable, Sendable {
     /// The brokers that must end up with no replicas.
     package var drained: Set<Int32>
@@ -43,6 +68,13 @@ package struct RebalanceGoals: Equatable, Sendable {
     package var filled: Set<Int32>
     /// The brokers that keep their replicas and receive no new ones.
     package var excluded: Set<Int32>
+    /// Single replicas that must move: for each partition, the broker that it leaves.
+    package var evicted: [TopicPartition: Int32] = [:]
+    /// The brokers that should be the preferred leader of each partition that they have, or `nil`
+    /// for all brokers.
+    package var leading: Set<Int32>?
+    /// Whether only the preferred leaders are balanced.
+    package var keepsReplicas = false
     /// The allowed deviation of a broker's load from the mean of all brokers, as a fraction of that
     /// mean.
     package var tolerance = 0.1
@@ -55,6 +87,13 @@ package struct RebalanceGoals: Equatable, Sendable {
         self.filled = filled
         self.excluded = excluded
     }
+
+    /// Returns the numbers of replicas or leaders that count as balanced.
+    package static func balancedCounts(around mean: Double, tolerance: Double) -> ClosedRange<Int> {
+        let lower = min(mean.rounded(.down), (mean * (1 - tolerance)).rounded(.up))
+        let upper = max(mean.rounded(.up), (mean * (1 + tolerance)).rounded(.down))
+        return Int(lower)...Int(upper)
+    }
 }
 
 /// The new assignments of the partitions that need to change.
@@ -66,6 +105,13 @@ package struct RebalancePlan: Equatable, Sendable {
         /// The number of bytes that each new replica copies.
         package var size: Int64
 
+        package init(partition: TopicPartition, from: [Int32], to: [Int32], size: Int64) {
+            self.partition = partition
+            self.from = from
+            self.to = to
+            self.size = size
+        }
+
         /// The brokers that must copy the partition.
         package var added: [Int32] { to.filter { !from.contains($0) } }
         /// The number of bytes copied over the network.
@@ -75,9 +121,14 @@ package struct RebalancePlan: Equatable, Sendable {
     }
 
     /// The reassignments, sorted by partition.
-    package var changes: [Change] = []
+    package var changes: [Change]
     /// Messages that describe the goals that cannot be met.
-    package var problems: [String] = []
+    package var problems: [String]
+
+    package init(changes: [Change] = [], problems: [String] = []) {
+        self.changes = changes
+        self.problems = problems
+    }
 }
 
 extension ClusterLayout {

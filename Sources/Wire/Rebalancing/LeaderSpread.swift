@@ -7,6 +7,9 @@ struct LeaderSpread {
     /// the search arrived.
     private typealias Step = (partition: Int, leader: Int, previous: Int)
 
+    /// Whether each broker may gain or lose leaderships.
+    private let isCandidate: [Bool]
+    private let candidates: [Int]
     private let upper: Int
     private let lower: Int
     /// The step by which a search reached each broker.
@@ -18,11 +21,19 @@ struct LeaderSpread {
     /// The number of replicas that were examined by searches that found no chain.
     private(set) var misses = 0
 
-    init(_ state: ReplicaDistribution, _ goals: RebalanceGoals) {
-        let total = state.participants.reduce(0) { $0 + state.leaders[$1] }
-        let mean = Double(total) / Double(max(1, state.participants.count))
-        upper = Int(max(mean.rounded(.up), (mean * (1 + goals.tolerance)).rounded(.down)))
-        lower = Int(min(mean.rounded(.down), (mean * (1 - goals.tolerance)).rounded(.up)))
+    /// First hands the partitions to the brokers of `goals.leading`, if they have a replica.
+    init(_ state: inout ReplicaDistribution, _ goals: RebalanceGoals) {
+        let isCandidate = zip(state.brokers, state.isParticipant).map { broker, isParticipant in
+            isParticipant && goals.leading?.contains(broker.id) != false
+        }
+        self.isCandidate = isCandidate
+        candidates = state.participants.filter { isCandidate[$0] }
+        if let leading = goals.leading { state.gatherLeaders(from: leading, on: isCandidate) }
+        let total = candidates.reduce(0) { $0 + state.leaders[$1] }
+        let mean = Double(total) / Double(max(1, candidates.count))
+        let counts = RebalanceGoals.balancedCounts(around: mean, tolerance: goals.tolerance)
+        upper = counts.upperBound
+        lower = counts.lowerBound
         steps = Array(repeating: (0, 0, 0), count: state.brokers.count)
     }
 
@@ -40,10 +51,10 @@ struct LeaderSpread {
     /// Transfers preferred leadership from the brokers with too many leaders if `sheds`, and
     /// otherwise to those with too few. Returns whether any was transferred.
     private mutating func pass(over state: inout ReplicaDistribution, sheds: Bool) -> Bool {
-        reachedIn = state.isParticipant.map { $0 ? 0 : Int.max }
+        reachedIn = isCandidate.map { $0 ? 0 : Int.max }
         let sign = sheds ? -1 : 1
         let limit = Double(sheds ? -upper : lower)
-        var order = BrokerOrder(state.participants) { Double(sign * state.leaders[$0]) }
+        var order = BrokerOrder(candidates) { Double(sign * state.leaders[$0]) }
         var hasMoved = false
         while let start = order.entries.first, start.key < limit {
             guard let end = chainEnd(from: start.broker, state, sheds: sheds) else {
@@ -99,5 +110,19 @@ struct LeaderSpread {
             misses += state.movable[broker].count
         }
         return nil
+    }
+}
+
+extension ReplicaDistribution {
+    /// Gives each movable partition whose preferred leader is not in `leading` to the candidate
+    /// among its replicas that leads the fewest.
+    fileprivate mutating func gatherLeaders(from leading: Set<Int32>, on isCandidate: [Bool]) {
+        for partition in partitions.indices where partitions[partition].isMovable {
+            guard let first = replicas[partition].first, !leading.contains(brokers[first].id),
+                let leader = replicas[partition].filter({ isCandidate[$0] })
+                    .min(by: { leaders[$0] < leaders[$1] })
+            else { continue }
+            lead(partition, by: leader)
+        }
     }
 }

@@ -33,7 +33,7 @@ package struct RebalancePlanner {
     /// Computes the plan.
     mutating func run() {
         drain()
-        if goals.drained.isEmpty || !goals.filled.isEmpty {
+        if !goals.keepsReplicas, !movesNamedReplicas || !goals.filled.isEmpty {
             // Repeat until no replica moves. Every move reduces the rack or load imbalance, so the
             // loop terminates.
             while true {
@@ -43,7 +43,7 @@ package struct RebalancePlanner {
                 if !spread && !bytes && !replicas { break }
             }
         }
-        var leaders = LeaderSpread(state, goals)
+        var leaders = LeaderSpread(&state, goals)
         leaders.apply(to: &state)
         misses += leaders.misses
     }
@@ -58,13 +58,18 @@ package struct RebalancePlanner {
 
     // MARK: Drain
 
-    /// Moves every replica off the drained brokers.
+    private var movesNamedReplicas: Bool { !goals.drained.isEmpty || !goals.evicted.isEmpty }
+
+    /// Moves the evicted replicas, and every replica of the drained brokers.
     private mutating func drain() {
-        guard !goals.drained.isEmpty else { return }
+        guard movesNamedReplicas else { return }
         var receivers = ReplicaTargets(state.receivers, state, goals)
         var participants = ReplicaTargets(state.participants, state, goals)
         for partition in state.partitions.indices {
-            let drained = state.replicas[partition].filter { state.isDrained[$0] }
+            let evicted = goals.evicted[state.partitions[partition].id]
+            let drained = state.replicas[partition].filter {
+                state.isDrained[$0] || state.brokers[$0].id == evicted
+            }
             for source in drained {
                 guard state.partitions[partition].isMovable else {
                     problems.append(

@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaWire
 
-/// Reads the members of the JSON objects that links exchange. Unknown members are ignored.
+/// Reads the members of the JSON objects that brokers exchange. Unknown members are ignored.
 package struct JSONFields {
     /// The maximum length of an object in bytes, which is that of a config value.
     package static let maxBytes = Int(Int16.max)
@@ -47,6 +47,19 @@ package struct JSONFields {
     /// Returns a number that is not negative.
     package func number<Value: BinaryInteger>(_ name: String) -> Value? {
         Self.number(object[name])
+    }
+
+    /// The largest `amount`, 1 PiB. Sums of thousands of them cannot overflow.
+    package static let maxAmount: Int64 = 1 << 50
+
+    /// Returns a size, rate or count, reduced to `maxAmount`.
+    package func amount(_ name: String) -> Int64? {
+        number(name).map { min($0, Self.maxAmount) }
+    }
+
+    /// Returns the objects of an array.
+    package func objects(_ name: String) -> [JSONFields] {
+        (object[name]?.array ?? []).compactMap { JSONFields(value: $0) }
     }
 
     /// Returns the numbers of an array that are not negative.

@@ -1,4 +1,5 @@
 import MartletClient
+import Rebalancing
 
 extension ClusterLayout {
     /// Builds the layout from a cluster's description. A partition's size is that of its largest

@@ -1,0 +1,91 @@
+import ClusterController
+import KafkaWire
+import NodeStatus
+
+extension Balancer {
+    /// Returns the status for tools.
+    ///
+    /// - Parameter holders: the brokers that had replicas at the last survey; `nil` before it.
+    func status(_ moment: Moment, holders: [Int32]?) -> BalancerStatus {
+        let settings = moment.settings
+        let running = moment.running
+        let (activity, explanation) = activity(moment, running)
+        var status = BalancerStatus(
+            broker: moment.controller.settings.nodeID, mode: settings.mode.rawValue, activity,
+            explanation)
+        var work = queue.work
+        status.moves = running.compactMap { progress.status(of: $0, moment.image, adding: &work) }
+        status.moves += queue.prefix(BalancerStatus.maxPlannedMoves).map {
+            BalancerStatus.Move(
+                $0.name, from: $0.move.from, to: $0.move.to, reason: $0.move.reason,
+                bytes: $0.size * Int64($0.move.added.count))
+        }
+        status.runningCount = running.count
+        status.plannedCount = queue.count
+        status.completedCount = max(0, queue.startedCount - running.count)
+        status.bytesLeft = work.totalBytes
+        status.bytesPerSecond =
+            running.isEmpty && stage != .accepted
+            ? settings.maxBytesPerSecond : progress.throttle(settings)
+        if !status.moves.isEmpty {
+            let copying = work.seconds(at: status.bytesPerSecond, parallelMoves: settings.maxMoves)
+            let steps = Int64((queue.count + running.count - 1) / settings.maxMoves + 1)
+            status.secondsLeft = copying + (steps * settings.pollMs + 999) / 1000
+        }
+        let stall = progress.stall(among: running, moment.image, settings, now: moment.now)
+        status.problems = Array(
+            (problems + [stall].compactMap(\.self)).prefix(BalancerStatus.maxProblems))
+        // An operator's reassignment may have brought replicas since the survey.
+        if let holders, stage != .unsurveyed, moment.image.topics.leaders.reassigning == 0 {
+            status.drainedBrokers = settings.marked.subtracting(holders).sorted()
+        }
+        return status
+    }
+
+    private func activity(
+        _ moment: Moment, _ running: [BalancerMove]
+    ) -> (BalancerStatus.Activity, String) {
+        let settings = moment.settings
+        let remark =
+            running.isEmpty ? "" : " \(Wording.count(running.count, "move")) still in progress."
+        if settings.isPaused, settings.mode == .on {
+            return (.paused, "The balancer is paused. Run martlet rebalance resume." + remark)
+        }
+        if let hold = moment.clearance.hold {
+            let isIrrelevant = hold.isPrecaution && (settings.mode != .on || isContent)
+            if !isIrrelevant {
+                return (hold.isBlocking ? .blocked : .waiting, hold.explanation + remark)
+            }
+        }
+        if stage == .accepted || !running.isEmpty {
+            let active = stage == .accepted ? reasons : running.map(\.reason)
+            guard settings.isActing else { return (.moving, "Cancelling the moves." + remark) }
+            return (.moving, "Moving partitions to \(Self.purposes(active)).")
+        }
+        guard case .proposed(let due) = stage else { return (.waiting, "Examining the cluster.") }
+        guard goal != nil else {
+            return problems.isEmpty
+                ? (.idle, "No move would improve the balance.")
+                : (.idle, "No move is possible, but some goals are not met.")
+        }
+        let purposes = Self.purposes(queue.reasons)
+        guard settings.mode == .on else {
+            return (.advising, "With martlet.balance=on, partitions would move to \(purposes).")
+        }
+        return (
+            .waiting,
+            "Partitions will move to \(purposes), if that is still needed in "
+                + "\(Wording.duration(ms: max(due - moment.now, settings.pollMs)))."
+        )
+    }
+
+    /// Whether the last survey found nothing to move.
+    private var isContent: Bool {
+        if case .proposed = stage { goal == nil } else { false }
+    }
+
+    /// Returns the purposes as one phrase.
+    static func purposes(_ reasons: [MoveReason]) -> String {
+        MoveReason.allCases.filter(reasons.contains).map(\.purpose).joined(separator: ", and to ")
+    }
+}
