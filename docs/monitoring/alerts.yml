@@ -163,6 +163,17 @@ groups:
             replicas running, check the disk, and watch the repair.
           condition: damaged-replica
           manual: docs/operations/damage.md#repair
+      - alert: KafkaJournalDamaged
+        expr: martlet_log_directory_damaged_journals > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} may lack acknowledged records"
+          description: >-
+            Effect: replicas copy the records from their leaders, but a sole replica has lost them. Remedy:
+            check the disk, and produce any lost records again. Once the replicas are in sync, delete
+            martlet.journal.damaged-N from the log directory.
+          condition: journal-damaged
+          manual: docs/operations/journal.md#a-missing-or-damaged-journal
       - alert: KafkaStrayReplicas
         expr: martlet_log_directory_stray_bytes > 0
         for: 1h

@@ -22,7 +22,7 @@ import readers
 import wire
 from cluster import KAFKA_HOME, Apache, Martlet
 from file_damage import log_bytes
-from martlet_server import Server, free_port, wait_for
+from martlet_server import BINARY, Server, free_port, wait_for
 from share_queues import create_topic
 
 ARCHIVES = sorted((pathlib.Path(__file__).parents[1] / "golden").glob("journal-*.tar.xz"))
@@ -316,6 +316,32 @@ def test_a_damaged_journal_is_logged_counted_and_kept(new_server):
     for partition in range(PARTITIONS):
         (later,) = node.folder.glob(f"data/events-{partition}/set-aside-*/*.log")
         assert value(partition, ROUNDS - 1) in later.read_bytes()
+
+
+def test_a_damaged_journal_is_reported_after_every_restart(new_server):
+    port = free_port()
+    node = new_server(martlet_admin_listener=f"127.0.0.1:{port}", **SETTINGS)
+
+    def run(*arguments):
+        result = subprocess.run(
+            [BINARY, *arguments, "--bootstrap-server", node.bootstrap], capture_output=True, text=True, check=False)
+        return result.returncode, result.stdout
+
+    node.start()
+    lose_power(node, fill(node))
+    journal(node).write_bytes(b"")
+    for _ in range(2):
+        node.start()
+        code, text = run("doctor", "--seconds", "1")
+        assert code == 1 and "[journal-damaged]" in text and "events-0" in text
+        code, text = run("scrub", "status")
+        assert code == 1 and "may lack acknowledged records" in text and "No damage is known" not in text
+        metrics = prometheus.get(port, "/metrics")[2]
+        assert re.search(r"^martlet_log_directory_damaged_journals\{.*\} 1$", metrics, re.MULTILINE)
+        node.stop()
+    (node.folder / "data/martlet.journal.damaged-1").unlink()
+    node.start()
+    assert "[journal-damaged]" not in run("doctor", "--seconds", "1")[1] and run("scrub", "status")[0] == 0
 
 
 @pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")

@@ -1,4 +1,5 @@
 import KafkaWire
+import NodeStatus
 import Testing
 
 @testable import ClusterDiagnosis
@@ -27,6 +28,24 @@ import Testing
                 "broker 2: the disk of /b has reached martlet.disk.min.free.bytes",
                 "broker 2: the broker has withdrawn 3 replicas: disk-full",
             ])
+    }
+
+    @Test func damagedJournalIsFoundWithoutMetricsAndNamesSoleReplicas() throws {
+        var snapshot = DoctorChecksTests.healthy
+        snapshot.brokers[0].metrics = nil
+        snapshot.brokers[0].scrub = ScrubStatus()
+        snapshot.brokers[0].scrub?.damagedJournals = ["/data"]
+        let found = try finding("journal-damaged", snapshot)
+        #expect(found.cause.contains("journal of /data") && found.effect == nil)
+        #expect(DoctorReport(snapshot).status == "critical")
+        snapshot.now.partitions[Self.orders]?.replicas = [1]
+        #expect(try finding("journal-damaged", snapshot).effect?.hasSuffix(": orders-0") == true)
+    }
+
+    private static let orders = TopicPartition(topic: "orders", partition: 0)
+
+    private func finding(_ check: String, _ snapshot: ClusterSnapshot) throws -> Finding {
+        try #require(DoctorReport(snapshot).findings.first { $0.check == check }).finding
     }
 
     @Test(arguments: [true, false]) func suggestsAnElectionOnlyIfAllReplicasRun(allRun: Bool) throws

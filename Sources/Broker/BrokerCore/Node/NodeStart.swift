@@ -167,6 +167,7 @@ public enum NodeStart {
         try directories.online.map { directory in
             let plan = try LogDirectoryScan.plan(directory.path, in: environment.fileSystem)
             directories.recordCheckpoint(plan.checkpointed, in: plan.directory)
+            environment.retainedFiles.trackDamagedJournals(plan.damagedJournals, in: plan.directory)
             for damage in plan.damage {
                 environment.report(.directory(.fileDamaged(damage.description)))
             }

@@ -18,6 +18,10 @@ struct GaugeCheck: Sendable {
     var command: String?
     /// Returns the partition of each item that the gauge counts.
     var partitions: @Sendable (ScrubStatus) -> [TopicPartition] = { _ in [] }
+    /// Returns the label of each series that is above the threshold.
+    var labels: @Sendable (ScrubStatus) -> [String] = { _ in [] }
+    /// Adapts a finding to the broker's partitions that have no other replica, if there are any.
+    var withSoleReplicas: (@Sendable (inout Finding, [TopicPartition], ScrubStatus?) -> Void)?
 
     /// The name of the gauge.
     var metric: String { Condition.named(id).metric ?? "" }
@@ -26,10 +30,16 @@ struct GaugeCheck: Sendable {
     var check: Check {
         Check(id, needs: .metrics) { snapshot in
             snapshot.reachableBrokers.flatMap { broker in
-                causes(on: broker).map { cause in
-                    Finding(
+                causes(on: broker).map { cause -> Finding in
+                    var finding = Finding(
                         subject: isClusterWide ? "cluster" : "broker \(broker.id)", cause: cause,
                         command: command.map { "\($0) \(snapshot.connection)" })
+                    guard let withSoleReplicas else { return finding }
+                    let sole = snapshot.now.partitions.filter { $0.value.replicas == [broker.id] }
+                    if !sole.isEmpty {
+                        withSoleReplicas(&finding, sole.keys.sorted(), broker.scrub)
+                    }
+                    return finding
                 }
             }
         }
@@ -40,7 +50,8 @@ struct GaugeCheck: Sendable {
         let affected = broker.scrub.map(partitions) ?? []
         let names = affected.isEmpty ? "" : ": " + Formatting.list(Set(affected).sorted())
         guard let samples = broker.metrics?.conditions else {
-            return affected.isEmpty ? [] : [cause(Int64(affected.count), "") + names]
+            guard affected.isEmpty else { return [cause(Int64(affected.count), "") + names] }
+            return (broker.scrub.map(labels) ?? []).map { cause(1, $0) }
         }
         let metric = metric
         return samples.filter { $0.name == metric && $0.value > threshold }.map {
@@ -85,6 +96,15 @@ extension GaugeCheck {
             cause: { count, _ in "\(Formatting.count(count, "segment")) cannot be repaired" },
             command: "martlet scrub status",
             partitions: { $0.damage.filter(\.isBlocked).map(\.partition) }),
+        GaugeCheck(
+            id: "journal-damaged", label: "logDirectory",
+            cause: { "the journal of \($1) was damaged or lost when the broker recovered" },
+            labels: { $0.damagedJournals },
+            withSoleReplicas: { finding, sole, _ in
+                finding.effect =
+                    "the partitions without another replica may have lost acknowledged records "
+                    + "for good, if they are in that directory: \(Formatting.list(sole))"
+            }),
         GaugeCheck(
             id: "stray-replicas", label: "logDirectory",
             cause: { "the *-stray directories in \($1) hold \(Formatting.bytes($0))" }),

@@ -56,6 +56,8 @@ public struct LogDirectoryPlan: Sendable {
     public let highWatermarks: [TopicPartition: Offset]
     /// The errors of corrupt or unreadable checkpoints, which were treated as empty.
     public let damage: [LogDirectoryError]
+    /// The paths of the files that record a damaged journal, until an operator deletes them.
+    package let damagedJournals: [String]
 }
 
 /// Scans a log directory to determine which logs to open.
@@ -92,7 +94,7 @@ public enum LogDirectoryScan {
             deleted: contents.deleted, stray: contents.stray,
             holdsMetadataLog: contents.holdsMetadataLog, unknown: contents.unknown,
             checkpointed: checkpoints.names, highWatermarks: checkpoints.highWatermark,
-            damage: checkpoints.damage)
+            damage: checkpoints.damage, damagedJournals: contents.damagedJournals)
     }
 
     /// Returns why a sole voter must not start, if its metadata log is in another directory than
@@ -161,6 +163,7 @@ public enum LogDirectoryScan {
         var deleted: [String] = []
         var stray: [String] = []
         var unknown: [String] = []
+        var damagedJournals: [String] = []
         var holdsMetadataLog = false
 
         mutating func scan(
@@ -169,6 +172,7 @@ public enum LogDirectoryScan {
             do throws(FileError) {
                 for name in try fileSystem.list(directory) {
                     let path = SmallFile.path(directory, name)
+                    if name.hasPrefix(JournalSite.damagedPrefix) { damagedJournals.append(path) }
                     guard try fileSystem.status(path)?.isDirectory == true else { continue }
                     add(name, path)
                 }

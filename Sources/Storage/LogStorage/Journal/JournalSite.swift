@@ -9,6 +9,8 @@ package struct JournalSite {
     /// An empty directory. Apache Kafka does not start beside one that is not a partition, and
     /// prints its name.
     package static let markerName = "start-martlet-once-to-replay-its-journal"
+    /// The start of the names with which a log directory records its damaged journals.
+    package static let damagedPrefix = "\(Journal.fileName).damaged-"
 
     /// The log directory.
     let directory: String

@@ -44,11 +44,12 @@ struct ScrubReport {
     /// Whether every broker responded, knows no damage, and skipped no file of the latest request,
     /// and no comparison has found a difference or skipped a replica.
     var isHealthy: Bool {
-        errors.isEmpty && comparisons.isClean && !hasHidden
+        errors.isEmpty && comparisons.isClean && !hasHidden && !hasDamagedJournal
             && statuses.values.allSatisfy { $0.damage.isEmpty && $0.requestFailures == 0 }
     }
 
     private var hasHidden: Bool { statuses.values.contains { $0.hidden > 0 } }
+    private var hasDamagedJournal: Bool { statuses.values.contains { !$0.damagedJournals.isEmpty } }
 
     /// Returns the segments that have one of these losses.
     func segments(with losses: [String]) -> [Segment] {
@@ -83,6 +84,10 @@ struct ScrubReport {
                 "requestFailures": number(status?.requestFailures),
                 "recopied": number(status?.recopied), "hidden": number(status?.hidden),
                 "error": errors[broker].map(JSONValue.string),
+                "damagedJournals": status.flatMap {
+                    $0.damagedJournals.isEmpty
+                        ? nil : .array($0.damagedJournals.map(JSONValue.string))
+                },
             ])
         }
         return [
@@ -106,6 +111,11 @@ struct ScrubReport {
         ]
         for broker in brokers {
             if let error = errors[broker] { lines.append("Broker \(broker): \(error)") }
+            for directory in statuses[broker]?.damagedJournals ?? [] {
+                lines.append(
+                    "Broker \(broker) has found the journal of \(directory) damaged, so its "
+                        + "replicas may lack acknowledged records. Run martlet doctor.")
+            }
             if let count = statuses[broker]?.recopied, count > 0 {
                 let replicas = Formatting.count(count, "replica")
                 lines.append(
@@ -121,7 +131,7 @@ struct ScrubReport {
             lines.append(
                 "There are findings in topics that you may not describe. Repeat this command as a "
                     + "user with DESCRIBE on all topics.")
-        } else if damage.isEmpty, comparisons.isClean, errors.isEmpty {
+        } else if damage.isEmpty, comparisons.isClean, errors.isEmpty, !hasDamagedJournal {
             lines.append("No damage is known.")
         } else if damage.isEmpty, !comparisons.hasDifferences {
             lines.append("The other replicas have no known damage or differences.")

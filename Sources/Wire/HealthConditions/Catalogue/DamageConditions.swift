@@ -41,6 +41,22 @@ extension Condition {
                         summary: "{{ $labels.instance }} cannot repair {{ $value }} segments")
                 ])),
         Condition(
+            "journal-damaged", .critical, "a journal that has lost acknowledged records",
+            effect: "replicas copy the records from their leaders, but a sole replica has lost "
+                + "them",
+            remedy: "check the disk, and produce any lost records again. Once the replicas are in "
+                + "sync, delete martlet.journal.damaged-N from the log directory",
+            manual: "operations/journal.md#a-missing-or-damaged-journal",
+            .fault(
+                events: ["journal-damaged"], metric: "martlet_log_directory_damaged_journals",
+                alerts: [
+                    Alert(
+                        "KafkaJournalDamaged",
+                        "martlet_log_directory_damaged_journals > 0",
+                        summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} may lack "
+                            + "acknowledged records")
+                ])),
+        Condition(
             "stray-replicas", .warning, "replicas that a broker keeps, but no longer serves",
             effect: "no retention frees this space",
             remedy: "the broker's log-set-aside events give the reasons. A stray may have "

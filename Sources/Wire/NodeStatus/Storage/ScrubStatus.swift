@@ -77,6 +77,8 @@ package struct ScrubStatus: Equatable, Sendable {
     /// Whether the running pass has taken longer than `martlet.scrub.interval.ms`.
     package var isOverdue = false
     package var damage: [Damage] = []
+    /// The log directories that have a `martlet.journal.damaged-N`, sorted.
+    package var damagedJournals: [String] = []
     /// Whether replicas are being compared; `nil` if the broker's release cannot compare them.
     package var isComparing: Bool?
     /// The outvoted replicas that the broker has copied again since it started.
@@ -100,15 +102,18 @@ package struct ScrubStatus: Equatable, Sendable {
     /// The entries of a DescribeConfigs response: the scrubber's, and then one for each damaged
     /// segment and each verdict. Each value is a JSON object.
     package var entries: [StatusEntry] {
-        let own: JSONValue = [
+        let remaining: JSONValue = remainingBytes.map { .integer($0) } ?? .null
+        let journals = JSONValue.array(damagedJournals.map(JSONValue.string))
+        let own = JSONValue.members([
             "request": .stringOrNull(request), "isRequestPending": .boolean(isRequestPending),
             "requestFindings": .integer(requestFindings),
             "requestFailures": .integer(requestFailures), "findings": .integer(findings),
-            "remainingBytes": remainingBytes.map { .integer($0) } ?? .null,
+            "remainingBytes": remaining,
             "verifiedMs": .integer(verifiedMs ?? 0), "isOverdue": .boolean(isOverdue),
             "isComparing": .boolean(isComparing ?? false), "recopied": .integer(recopied),
             "hidden": .integer(hidden),
-        ]
+            "damagedJournals": damagedJournals.isEmpty ? nil : journals,
+        ])
         let key = StatusKey.scrub
         let repairs = damage.map {
             key.entry("\($0.partition)", "\($0.segment)", value: $0.json(on: nil).description)
@@ -135,6 +140,7 @@ package struct ScrubStatus: Equatable, Sendable {
         verifiedMs = own.count("verifiedMs").flatMap { $0 > 0 ? $0 : nil }
         isOverdue = own["isOverdue"]?.boolean ?? false
         damage = values.dropFirst().compactMap(Damage.init)
+        damagedJournals = own["damagedJournals"]?.array?.compactMap(\.string) ?? []
         isComparing = own["isComparing"]?.boolean
         recopied = own.count("recopied") ?? 0
         hidden = own.count("hidden") ?? 0

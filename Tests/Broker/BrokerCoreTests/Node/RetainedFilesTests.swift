@@ -34,6 +34,24 @@ import Testing
         #expect(try measure(cluster[3]) == [0, 0])
     }
 
+    @Test func damagedJournalIsReportedUntilItsFileIsDeleted() throws {
+        var node = try TestNode()
+        func directories() throws -> [String] {
+            node.maintain { $0.checkSpace(now: node.clock.now) }
+            return try #require(node.view.scrub).report(with: []).damagedJournals
+        }
+        #expect(try directories() == [])
+        try node.fileSystem.replaceFile(
+            "/data/martlet.journal", with: Array(repeating: 7, count: 8192))
+        for _ in 0..<2 {
+            node = try node.restartedAfterKill()
+            #expect(try directories() == ["/data"])
+        }
+        try node.fileSystem.remove("/data/martlet.journal.damaged-1")
+        node.clock.advance(ms: RetainedFiles.maxAgeMs)
+        #expect(try directories() == [])
+    }
+
     @Test func setAsideRecordsAreReportedAfterARestartToo() throws {
         var node = try TestNode()
         try node.connect().createTopic("words")

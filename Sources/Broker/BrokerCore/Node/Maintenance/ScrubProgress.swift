@@ -41,6 +41,7 @@ final class ScrubProgress: @unchecked Sendable {
     let isBroker: Bool
     /// `nil` unless the node is a broker.
     let comparisons: ComparisonBoard?
+    private let retained: RetainedFiles
     private let lock: any PartitionLock
     private var published = Status()
 
@@ -48,6 +49,7 @@ final class ScrubProgress: @unchecked Sendable {
         directory = options.metadataDirectory
         isBroker = options.isBroker
         comparisons = isBroker ? ComparisonBoard(directory: directory, environment) : nil
+        retained = environment.retainedFiles
         lock = environment.makeLock()
     }
 
@@ -71,6 +73,7 @@ final class ScrubProgress: @unchecked Sendable {
         report.verifiedMs = status.verifiedMs == 0 ? nil : status.verifiedMs
         report.isOverdue = status.isOverdue
         report.damage = repairs.map(Self.damage)
+        report.damagedJournals = retained.damagedJournals.keys.sorted()
         report.isComparing = compared?.isComparing ?? false
         report.recopied = Int64(compared?.recopiedCount ?? 0)
         report.verdicts = compared?.findings.sorted ?? []

@@ -129,7 +129,7 @@ final class LogReporter {
     /// and stopped before it registered, so the evidence is the file that replay keeps.
     private func lostJournal(in directory: String) -> Bool {
         do throws(FileError) {
-            let prefix = "\(Journal.fileName).damaged-"
+            let prefix = JournalSite.damagedPrefix
             return try context.fileSystem.list(directory).contains { $0.hasPrefix(prefix) }
         } catch {
             context.report(.directory(.fileDamaged(error.description)))
