@@ -105,6 +105,18 @@ import Testing
         #expect(try node.write("b") == 1)
     }
 
+    @Test func journalThatAnotherProcessHasLockedIsNeitherUsedNorRemoved() throws {
+        let node = try JournaledLogs(.elsewhere)
+        let other = try #require(try node.files.lock(Self.elsewhere))
+        defer { other.unlock() }
+        try node.files.overwrite(Self.elsewhere, at: 0, with: [9])
+        let error = #expect(throws: FileError.self) { try node.write("a") }
+        #expect(error?.message.contains("another process uses this journal") == true)
+        #expect(node.journal.hasFailed)
+        #expect(try node.files.readFile(Self.elsewhere, limit: .max) == [9])
+        #expect(try node.files.list(TestLog.root) == ["t-0"])
+    }
+
     @Test func journalThatDisappearsElsewhereFailsTheDirectory() throws {
         let node = try JournaledLogs(.elsewhere)
         try node.write("a")

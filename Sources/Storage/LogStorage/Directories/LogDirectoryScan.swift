@@ -97,18 +97,35 @@ public enum LogDirectoryScan {
             damage: checkpoints.damage, damagedJournals: contents.damagedJournals)
     }
 
-    /// Returns why a sole voter must not start, if its metadata log is in another directory than
-    /// the configured one. It would start a new log, and take all its replicas for strays.
+    /// Returns why a sole voter must not start, if its metadata log is, or may be, in another
+    /// directory than the configured one. It would start a new log, and take all its replicas for
+    /// strays.
     package static func misplacedMetadata(
         in directories: [String], expected: String, _ fileSystem: any FileSystem
     ) -> String? {
-        // A directory that cannot be read is reported when it is opened.
-        func hasLog(_ directory: String) -> Bool {
-            (try? fileSystem.status(SmallFile.path(directory, "\(metadataTopic)-0"))) != nil
+        func hasLog(_ directory: String) -> Result<Bool, FileError> {
+            Result { () throws(FileError) in
+                try fileSystem.status(SmallFile.path(directory, "\(metadataTopic)-0")) != nil
+            }
         }
-        guard !hasLog(expected), let found = directories.first(where: hasLog) else { return nil }
-        return "the metadata log is in \(found), not in \(expected); set metadata.log.dir="
-            + "\(found), or list that directory first in log.dirs"
+        var unreadable: String?
+        for directory in [expected] + directories {
+            switch hasLog(directory) {
+            case .success(false): continue
+            case .success(true) where directory == expected: return nil
+            case .success(true):
+                return unreadable
+                    ?? "the metadata log is in \(directory), not in \(expected); set "
+                    + "metadata.log.dir=\(directory), or list that directory first in log.dirs"
+            case .failure(let error):
+                unreadable =
+                    unreadable
+                    ?? "cannot determine whether \(directory) has the metadata log: \(error). Make "
+                    + "that directory readable or, if it never had the metadata log, remove it "
+                    + "from log.dirs"
+            }
+        }
+        return unreadable
     }
 
     /// Returns the broker epoch that proves a clean shutdown of the whole node, or `nil` unless all

@@ -34,8 +34,8 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         /// The number of changes (write, truncate, sync, create, rename, remove, directory sync)
         /// that succeed before the fault.
         public var after: Int
-        /// Restricts the fault to this operation; `nil` matches all changes. File reads fail only
-        /// if this is `read`.
+        /// Restricts the fault to this operation; `nil` matches all changes. File reads and
+        /// lookups fail only if this is `read` or `status`.
         public var operation: String?
         /// Restricts the fault to paths with this suffix.
         public var suffix: String
@@ -275,7 +275,8 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
     }
 
     public func status(_ path: String) throws(FileError) -> FileStatus? {
-        lock.withLock { _ in
+        try locked { () throws(FileError) in
+            if failure?.operation == "status" { try willCall("status", path) }
             guard let node = find(path) else { return nil }
             return FileStatus(
                 isDirectory: node.kind == .directory, size: node.bytes.count,

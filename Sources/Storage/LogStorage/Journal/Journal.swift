@@ -161,10 +161,13 @@ package final class Journal {
     private func create() throws(FileError) -> JournalFile {
         try Self.checkOwner(self, of: site, fileSystem)
         lock = nil
+        // Another node's new journal has no entries yet, so only its lock shows that it is in use.
+        if site.isElsewhere, try fileSystem.status(site.path) != nil { try takeLock() }
+        lock = nil
         try site.remove(fileSystem)
         let id = Int64(bitPattern: random.next())
         try site.point(to: id, fileSystem)
-        if site.isElsewhere { lock = try fileSystem.lock(site.path) }
+        if site.isElsewhere { try takeLock() }
         let created = try fileSystem.open(site.path, .create)
         if !PlantedBug.unnamedJournal.isPlanted {
             try fileSystem.syncDirectory(SmallFile.parent(of: site.path))
@@ -173,6 +176,19 @@ package final class Journal {
         let file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
         if site.isElsewhere || tails != nil { try site.mark(fileSystem) }
         return file
+    }
+
+    /// Locks the file that is elsewhere. If another process has it, the log directory must not
+    /// point to it.
+    private func takeLock() throws(FileError) {
+        lock = try fileSystem.lock(site.path)
+        guard lock == nil else { return }
+        isReplaced = true
+        try site.removePointer(fileSystem)
+        throw FileError(
+            operation: "lock", path: site.path, code: ErrorNumber.exists,
+            message: "another process uses this journal, such as a node with a copy of "
+                + "\(site.directory); set martlet.journal.dirs to a directory of this node's own")
     }
 
     /// The journal takes at most a fifth of the space that the logs have left.

@@ -41,6 +41,7 @@ extension JournalPointer {
         var reader = WireReader(span.extracting(droppingFirst: JournalFrame.versionPosition))
         let paths = bytes.dropFirst(JournalFrame.headerBytes).split(separator: 0)
             .map { String(decoding: $0, as: UTF8.self) }
+        // The read cannot fail, because an intact frame has a whole header.
         guard (try? reader.readInt32()) == Self.version, paths.count == 2 else { return nil }
         self.init(id: id, path: paths[0], directory: paths[1])
     }

@@ -52,6 +52,12 @@ package struct JournalSite {
     func remove(_ fileSystem: any FileSystem) throws(FileError) {
         try Self.removeIfPresent(markerPath, fileSystem)
         try Self.removeIfPresent(path, fileSystem)
+        try removePointer(fileSystem)
+    }
+
+    /// Durably removes the pointer to a journal elsewhere, which must have no entries of this
+    /// log directory.
+    func removePointer(_ fileSystem: any FileSystem) throws(FileError) {
         if isElsewhere { try Self.removeIfPresent(ownPath, fileSystem) }
     }
 

@@ -211,6 +211,16 @@ extension MemoryFileSystem {
         #expect(try texts(start(disks, ["/new", "/a"], metadata: "/a")).count == 4)
     }
 
+    @Test func unreadableDirectoryMayHaveTheOnlyVotersMetadataLog() throws {
+        let disks = try usedDisks()
+        let before = try disks.tree()
+        disks.fail(.init(operation: "status", prefix: "/a/", isPermanent: true))
+        let error = #expect(throws: NodeError.self) { try start(disks, ["/b", "/a"]) }
+        #expect(error?.description.contains("whether /a has the metadata log") == true)
+        disks.fail(nil)
+        #expect(try disks.tree() == before)
+    }
+
     @Test func clusterNodeWithoutAnyDiskWritesNothing() throws {
         let disks = MemoryFileSystem()
         let error = #expect(throws: NodeError.self) {
