@@ -263,6 +263,26 @@ def test_unusable_journal_directories_are_rejected(new_server, places, error):
     assert error in start_failure(node)
 
 
+@pytest.mark.parametrize("accepts_loss", [False, True])
+def test_a_log_that_was_moved_away_from_its_journal_is_rejected(new_server, tmp_path, accepts_loss):
+    node = new_server(metadata_log_dir=tmp_path / "meta", **SETTINGS)
+    old, new = node.folder / "data", tmp_path / "new"
+    node.start()
+    lose_power(node, fill(node))
+    new.mkdir()
+    logs = [path.rename(new / path.name) for path in list(old.glob("events-*"))]
+    node.overrides["log.dirs"] = str(new)
+    assert f"{new}/events-0 and of {PARTITIONS - 1} more are in the journal of {old}" in start_failure(node)
+    if accepts_loss:
+        journal(node).unlink()
+    else:
+        for path in logs:
+            path.rename(old / path.name)
+        node.overrides["log.dirs"] = f"{old},{new}"
+    node.start()
+    check_events(node, WARM_UP if accepts_loss else ROUNDS)
+
+
 def test_a_stop_keeps_a_journal_that_was_copied_in(new_server):
     node = new_server(**SETTINGS)
     node.start()

@@ -97,6 +97,26 @@ import Testing
         #expect(try files.recoveredValues() == all)
     }
 
+    @Test(arguments: [false, true]) func movedLogIsRecognized(isElsewhere: Bool) throws {
+        let files = try killed(isElsewhere: isElsewhere)
+        func separated() throws -> [String] {
+            try JournalReplay.separatedLogs(of: TestLog.root, among: ["/other"], files)
+        }
+        try files.createDirectory("/other")
+        // A replica that was copied from its leader instead does not need the journal.
+        let fresh = try JournaledLogs.open(files, in: "/other")
+        try fresh.append("first")
+        try Journal(in: "/other", maxBytes: 16 << 20, fileSystem: files, seed: 2).makeDurable([
+            fresh
+        ])
+        #expect(try separated() == [])
+        try files.removeTree("/other/t-0")
+        try files.rename("\(TestLog.root)/t-0", to: "/other/t-0")
+        #expect(try separated() == ["/other/t-0"])
+        try files.replayJournal()
+        #expect(try separated() == [])
+    }
+
     @Test func journalOfARunningNodeIsNotReplayed() throws {
         let node = try JournaledLogs(.elsewhere)
         try node.write("a")

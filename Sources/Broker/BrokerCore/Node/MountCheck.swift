@@ -25,7 +25,8 @@ struct MountCheck {
 
     /// Examines the directories without changing a file.
     ///
-    /// - Throws: `NodeError` if the node cannot start without a directory that is empty.
+    /// - Throws: `NodeError` if the node cannot start without a directory that is empty or
+    ///   omitted.
     init(_ options: NodeOptions, _ environment: NodeEnvironment) throws(NodeError) {
         self.options = options
         self.environment = environment
@@ -41,6 +42,7 @@ struct MountCheck {
         guard options.isBroker else { return }
         try checkLogDirectories()
         unlisted = missing.filter(exists).values.sorted()
+        for directory in unlisted { try checkJournal(ofUnlisted: directory) }
         let listed =
             options.logDirectories + [options.metadataDirectory, KnownDirectories.unknownPath]
         for path in missing.values.sorted() where !(listed + unlisted).contains(path) {
@@ -146,6 +148,30 @@ struct MountCheck {
         for directory in empty where mayBeMissing(directory) {
             unmounted[directory] = reason(for: directory)
         }
+    }
+
+    /// Throws if a listed directory has a log whose newest records are in this one's journal. A
+    /// journal that cannot be read is only logged, because its disk may be omitted for that reason.
+    private func checkJournal(ofUnlisted directory: String) throws(NodeError) {
+        let failed = ensemble.failedDirectories.map(\.directory)
+        let listed = options.logDirectories.filter { !failed.contains($0) }
+        let logs: [String]
+        do throws(LogDirectoryError) {
+            logs = try JournalReplay.separatedLogs(of: directory, among: listed, fileSystem)
+        } catch {
+            let text =
+                "cannot read the journal of \(directory), which log.dirs no longer lists: "
+                + "\(error). A log that was moved out of it may lack acknowledged records"
+            return environment.report(.directory(.fileDamaged(text)))
+        }
+        guard let first = logs.first else { return }
+        let others = logs.count > 1 ? " and of \(logs.count - 1) more" : ""
+        throw NodeError(
+            "acknowledged records of \(first)\(others) are in the journal of "
+                + "\(directory), which log.dirs no longer lists. No file was changed. Move the "
+                + "logs back, list \(directory) again, and start and stop the node before you "
+                + "move them. Only to continue without those records, delete "
+                + "\(directory)/\(Journal.fileName)")
     }
 
     private func reason(for directory: String) -> String {

@@ -68,14 +68,53 @@ package struct JournalReplay {
         let (positions, missing) = try liveFrames(in: file, size: size, found)
         var replay = JournalReplay(directories: [directory] + directories, fileSystem: fileSystem)
         for position in positions {
-            guard let frame = try JournalFrame.read(at: position, of: file, fileID: nil, path: path)
-            else {
-                throw .corrupt(path: path, reason: "two reads differ; check the disk")
-            }
+            let frame = try Self.frame(at: position, of: file, path: path)
             try io { () throws(FileError) in try replay.apply(frame) }
         }
         try io { () throws(FileError) in try replay.finish(found.site, missingFrames: missing) }
         return replay.result
+    }
+
+    /// Returns the paths of the logs in `directories` that need the journal of `unlisted`, sorted.
+    /// They were moved or copied from there before it was replayed. Changes no file.
+    ///
+    /// - Throws: if that journal cannot be read, or is missing although it is required.
+    package static func separatedLogs(
+        of unlisted: String, among directories: [String], _ fileSystem: any FileSystem
+    ) throws(LogDirectoryError) -> [String] {
+        let found = try io { () throws(FileError) in
+            try JournalSite.find(in: unlisted, configured: nil, fileSystem)
+        }
+        let path = found.site.path
+        guard let size = try io({ () throws(FileError) in try fileSystem.status(path)?.size })
+        else {
+            guard !found.isRequired else { throw .inconsistent("\(path) is missing") }
+            return []
+        }
+        let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
+        var replay = JournalReplay(directories: directories, fileSystem: fileSystem)
+        var logs: Set<String> = []
+        for position in try liveFrames(in: file, size: size, found).positions {
+            for (entry, _) in try frame(at: position, of: file, path: path).entries {
+                let replica = try io { () throws(FileError) in
+                    try replay.replica(of: entry.partition)
+                }
+                guard let replica, let scope = replica.manifest?.journal,
+                    scope.incarnation == entry.incarnation, entry.segment >= scope.firstSegment
+                else { continue }
+                logs.insert(replica.directory)
+            }
+        }
+        return logs.sorted()
+    }
+
+    /// Reads a frame that `liveFrames` has found.
+    private static func frame(
+        at position: Int, of file: any StorageFile, path: String
+    ) throws(LogDirectoryError) -> JournalFrame {
+        guard let frame = try JournalFrame.read(at: position, of: file, fileID: nil, path: path)
+        else { throw .corrupt(path: path, reason: "two reads differ; check the disk") }
+        return frame
     }
 
     /// Returns the cause and the remedy of an error of `run`.
