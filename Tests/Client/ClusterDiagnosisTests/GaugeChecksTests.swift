@@ -42,6 +42,19 @@ import Testing
         #expect(try finding("journal-damaged", snapshot).effect?.hasSuffix(": orders-0") == true)
     }
 
+    @Test func soleReplicaIsNotAdvisedToKeepOthersRunning() throws {
+        var snapshot = DoctorChecksTests.healthy
+        snapshot.brokers[0].metrics = NodeMetrics("martlet_damaged_replicas 1\n", queried: 0...0)
+        snapshot.brokers[0].scrub = ScrubStatus()
+        snapshot.brokers[0].scrub?.damage = [
+            .init(Self.orders, segment: 0, state: "verifying", reason: "r")
+        ]
+        snapshot.now.partitions[TopicPartition(topic: "orders", partition: 1)]?.replicas = [1]
+        #expect(try finding("damaged-replica", snapshot).remedy == nil)
+        snapshot.now.partitions[Self.orders]?.replicas = [1]
+        #expect(try finding("damaged-replica", snapshot).remedy?.contains("a backup") == true)
+    }
+
     private static let orders = TopicPartition(topic: "orders", partition: 0)
 
     private func finding(_ check: String, _ snapshot: ClusterSnapshot) throws -> Finding {

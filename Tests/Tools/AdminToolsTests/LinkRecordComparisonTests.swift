@@ -218,6 +218,11 @@ private struct ModelLog {
             try compare(source, copy) { $0.ending = .promoted(at: 5) } == [
                 "offsets 5 to 7: only at the source, beyond the point of the promotion."
             ])
+        let failedOver = try compare(source, copy) {
+            $0.ending = .promoted(at: 5)
+            $0.isFailover = true
+        }
+        #expect(failedOver.first?.hasSuffix("beyond the point of the failover.") == true)
     }
 
     @Test func comparesTheOutcomesOfTransactions() throws {

@@ -52,11 +52,20 @@ struct MountCheck {
 
     /// Returns the error for a node of a multi-node cluster that has no cluster ID.
     static func unformatted(_ options: NodeOptions) -> NodeError {
-        NodeError(
+        let flags = options.hasDynamicQuorum ? "--no-initial-controllers " : ""
+        let voter = ", and with \(flags)--replacement if it replaces a voter\(rejoining(options))"
+        return NodeError(
             "log directories \(options.logDirectories.joined(separator: ", ")) are not formatted. "
                 + "If this node has run before, mount its disks. Otherwise run martlet storage "
                 + "format --cluster-id ID --config FILE, with the same cluster id on every node"
-                + (options.isController ? ", and with --replacement if it replaces a voter" : ""))
+                + (options.isController ? voter : ""))
+    }
+
+    /// Returns the steps that follow the replacement of a voter's metadata directory, if any.
+    private static func rejoining(_ options: NodeOptions) -> String {
+        guard options.hasDynamicQuorum, !options.isAlone else { return "" }
+        return ". The node then only observes the quorum: run martlet metadata-quorum "
+            + "remove-controller with its old directory ID, and add-controller on its machine"
     }
 
     // MARK: Evidence
@@ -177,7 +186,7 @@ struct MountCheck {
     private func reason(for directory: String) -> String {
         let isVoter = options.isController && directory == options.metadataDirectory
         var flags = ""
-        if options.isController, options.quorum?.staticVoters.ids.isEmpty != false {
+        if options.isController, options.hasDynamicQuorum {
             flags += isVoter && options.isAlone ? " --standalone" : " --no-initial-controllers"
         }
         if isVoter, !options.isAlone { flags += " --replacement" }
@@ -190,7 +199,7 @@ struct MountCheck {
             + "disk is lost, mount a new one, stop the node, and run martlet storage format "
             + "--ignore-formatted\(flags) --cluster-id=\(ensemble.clusterID ?? "ID") --config FILE "
             + "or, without a config file, create the empty file \(directory)/\(Self.markerName)"
-            + loss
+            + loss + (isVoter ? Self.rejoining(options) : "")
     }
 
     // MARK: Changes
@@ -230,4 +239,8 @@ struct MountCheck {
             }
         }
     }
+}
+
+extension NodeOptions {
+    fileprivate var hasDynamicQuorum: Bool { quorum?.staticVoters.ids.isEmpty != false }
 }

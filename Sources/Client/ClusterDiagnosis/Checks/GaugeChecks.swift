@@ -90,7 +90,16 @@ extension GaugeCheck {
             id: "damaged-replica",
             cause: { count, _ in "damage in \(Formatting.count(count, "replica"))" },
             command: "martlet scrub status",
-            partitions: { Array(Set($0.damage.map(\.partition))) }),
+            partitions: { Array(Set($0.damage.map(\.partition))) },
+            withSoleReplicas: { finding, sole, status in
+                guard let damaged = status?.damage.map(\.partition), !damaged.isEmpty,
+                    Set(damaged).isSubset(of: sole)
+                else { return }
+                finding.effect = "no other replica has the damaged records"
+                finding.remedy =
+                    "check the disk, and watch the repair. Only the remote store or a backup can "
+                    + "supply damaged batches"
+            }),
         GaugeCheck(
             id: "repair-blocked",
             cause: { count, _ in "\(Formatting.count(count, "segment")) cannot be repaired" },

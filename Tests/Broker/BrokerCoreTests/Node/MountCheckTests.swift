@@ -227,7 +227,21 @@ extension MemoryFileSystem {
             try TestNode(on: disks) { $0.quorum = .firstOfThree }
         }
         #expect(error?.description.contains("mount its disks") == true)
+        #expect(error?.description.contains("remove-controller") == false)
         #expect(try disks.tree().isEmpty)
+    }
+
+    @Test func emptyDynamicVoterIsAdvisedToRejoin() throws {
+        let error = #expect(throws: NodeError.self) {
+            try TestNode(on: MemoryFileSystem()) {
+                $0.quorum = QuorumSettings(
+                    bootstrap: [QuorumEndpoint(host: "other", port: 9093)],
+                    listenerName: "CONTROLLER", mayVote: true)
+            }
+        }
+        for part in ["--no-initial-controllers", "remove-controller", "add-controller"] {
+            #expect(error?.description.contains(part) == true)
+        }
     }
 
     @Test func replacedVoterCatchesUpBeforeItVotes() throws {

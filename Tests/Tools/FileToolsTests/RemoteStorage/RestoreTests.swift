@@ -41,6 +41,15 @@ import ToolSupport
         #expect(image.topics[id]?[0]?.leaderEpoch == 1004 && image.nextProducerID >= 1 << 41)
     }
 
+    @Test func planCountsTheEmptyPartitionsOfInternalTopics() throws {
+        let cluster = try LostCluster()
+        try cluster.addTopic("t")
+        try cluster.addTopic(TopicName.consumerOffsets, Self.compacted, replicas: [[1], [1], [1]])
+        let output = try cluster.restore(1, "--dry-run")
+        #expect(output.contains(/\nt\s+0\s+0\s+0\s/) && !output.contains("\n__consumer_offsets"))
+        #expect(output.contains("- any records of 3 partitions of internal topics"))
+    }
+
     /// The snapshot of the last segment has a transaction that an unclean election removed.
     @Test func partlyUsedSegmentIsCopied() throws {
         let cluster = try LostCluster()

@@ -75,7 +75,7 @@ struct ComparedCluster {
         guard let found, found.errorCode == 0, found.endOffset >= 0 else {
             throw ClientError.broker(
                 KafkaError(code: found?.errorCode ?? -1),
-                message: "The point of the promotion is unknown.")
+                message: "The end of the copied records is unknown.")
         }
         return found.endOffset
     }

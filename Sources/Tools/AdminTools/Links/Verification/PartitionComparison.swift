@@ -23,6 +23,8 @@ struct PartitionComparison {
     /// The source's end, read after the copy's. `source.end` was read before it.
     var laterSourceEnd: Int64
     var ending = Ending.copying
+    /// Whether the link was promoted without its source.
+    var isFailover = false
     /// The offset from which the link's `start` selects records.
     var firstSelected: Int64 = 0
     /// The first offset of the transactions that the promotion aborted.
@@ -38,6 +40,7 @@ struct PartitionComparison {
         if case .promoted(let point) = ending { min(point, copy.end) } else { copy.end }
     }
     private var holdsSchemas: Bool { partition.topic == TopicName.schemas }
+    private var takeover: String { isFailover ? "failover" : "promotion" }
 
     /// Returns the comparisons, in order of offset. `_schemas` is always compared in full.
     func ranges(isFull: Bool) -> [RangeComparison] {
@@ -117,7 +120,7 @@ struct PartitionComparison {
 
     private func finding(_ difference: RecordDifference) -> VerificationFinding {
         var weight = VerificationFinding.Weight.difference
-        var text = Self.text(of: difference.kind)
+        var text = describe(difference.kind)
         var isLag = false
         if difference.kind == .uncopied, ending == .copying || ending == .catchingUp {
             isLag = true
@@ -129,10 +132,10 @@ struct PartitionComparison {
         } else if difference.kind == .uncopied, case .promoted(let point) = ending,
             difference.offsets.lowerBound < point
         {
-            text = "missing here, where the log ends before the point of the promotion"
+            text = "missing here, where the log ends before the point of the \(takeover)"
         } else if difference.kind == .final(.source, isTombstone: false), mayHaveDeletedKeys {
             weight = .unchecked
-            text += ", but the key may have been deleted here since the promotion"
+            text += ", but the key may have been deleted here since the \(takeover)"
         }
         return finding(difference.offsets, text, weight, isLag: isLag, label: difference.label)
     }
@@ -150,7 +153,7 @@ struct PartitionComparison {
             details: ["start": .integer(first), "end": .integer(offsets.upperBound)])
     }
 
-    private static func text(of kind: RecordDifference.Kind) -> String {
+    private func describe(_ kind: RecordDifference.Kind) -> String {
         switch kind {
         case .only(let side): "missing \(side.other.location)"
         case .changed(let fields): "different \(fields.joined(separator: ", "))"
@@ -161,7 +164,7 @@ struct PartitionComparison {
         case .final(let side, isTombstone: true):
             "a tombstone is missing \(side.other.location), where its key still has a value"
         case .deleted: "deleted here, although the topic's retention keeps them"
-        case .uncopied: "only at the source, beyond the point of the promotion"
+        case .uncopied: "only at the source, beyond the point of the \(takeover)"
         case .damaged(let side, let reason):
             "a batch \(side.location) is damaged (\(reason)), so later records are not compared"
         }

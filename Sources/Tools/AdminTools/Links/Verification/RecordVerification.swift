@@ -125,6 +125,7 @@ final class RecordVerification {
         let listed = report?.uncopied.first { $0.partition == index }?.start
         let point = try listed ?? promotionPoint(of: one.partition, pair)
         one.ending = .promoted(at: point)
+        one.isFailover = pair.state.isForced
         one.firstAborted = report?.aborted.filter { $0.partition == index }.map(\.firstOffset).min()
         one.mayHaveDeletedKeys =
             one.copy.end > point

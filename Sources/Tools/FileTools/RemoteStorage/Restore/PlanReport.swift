@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterController
 import KafkaWire
 import RemoteLog
 import TieredStorage
@@ -8,9 +9,14 @@ extension StoredPlan {
     /// Prints where each partition ends, and the items that are not restored.
     func print(_ console: Console) {
         var rows: [[String]] = []
+        var emptyInternal = 0
         for topic in plan.topics where topic.isUploaded && !topic.isReadOnly {
             for (index, partition) in topic.partitions.enumerated() {
                 let offsets = partition.source?.offsets ?? .zero..<Offset.zero
+                guard offsets.upperBound > .zero || !TopicName.isInternal(topic.name) else {
+                    emptyInternal += 1
+                    continue
+                }
                 rows.append([
                     topic.name, "\(index)", "\(offsets.lowerBound)", "\(offsets.upperBound)",
                     StoreReports.age(partition.source?.maxTimestamp ?? -1),
@@ -27,6 +33,11 @@ extension StoredPlan {
             TextColumns.table(["TOPIC", "PARTITION", "START", "END", "AGE", "REPLICAS"], rows))
         console.print("\nNot restored:")
         console.print("- the records from each partition's END on; AGE is that of its last record")
+        if emptyInternal > 0 {
+            console.print(
+                "- any records of \(Formatting.count(emptyInternal, "partition")) of internal "
+                    + "topics with END 0, which the table omits")
+        }
         for item in plan.omitted { console.print("- \(item)") }
         console.print()
         StoreReports.warn(plan.warnings, console)
