@@ -66,8 +66,7 @@ final class FlushThread: @unchecked Sendable {
             fileSystem: environment.fileSystem, lock: environment.makeLock(),
             seed: .random(in: 0 ... .max))
         segmentTurns = DiskTurns.of(path: directory)
-        journalTurns = DiskTurns.of(
-            path: journalPath.map { NSString(string: $0).deletingLastPathComponent } ?? directory)
+        journalTurns = DiskTurns.of(path: journalPath.map(SmallFile.parent) ?? directory)
         self.directory = directory
         self.durability = durability
         syncs = environment.syncs

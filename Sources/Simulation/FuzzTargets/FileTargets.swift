@@ -1,4 +1,3 @@
-import KafkaRecords
 import KafkaWire
 import LogStorage
 
@@ -41,15 +40,7 @@ private func fuzzOffsetCheckpoint(_ bytes: RawSpan) {
 
 /// Replays the input as it is, and as a frame with a valid length and checksum.
 private func fuzzJournal(_ bytes: RawSpan) {
-    var body = WireWriter()
-    body.write(Int32(bytes.byteCount + 24))
-    body.write(Int64(1))
-    body.writeRaw(bytes)
-    var frame = WireWriter()
-    frame.writeRaw("MartletJ".utf8)
-    frame.write(CRC32C.checksum(body.bytes))
-    frame.writeRaw(body.bytes)
-    for journal in [bytes.toArray(), frame.toArray()] {
+    for journal in [bytes.toArray(), JournalFrame.encoded(fileID: 1, bytes.toArray())] {
         let disk = disk([Journal.fileName: journal])
         require((try? disk.createDirectory("/d/t-0")) != nil, "a directory cannot be created")
         let result = try? JournalReplay.run(in: "/d", among: ["/d"], disk)

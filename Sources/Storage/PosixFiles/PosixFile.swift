@@ -17,6 +17,7 @@ final class PosixFile: DiscardableFile {
     private let wasDiscarded = Atomic(false)
     /// Whether `read` and `sync` are background work.
     private let isYielding = Atomic(false)
+    private let knownTurns = AtomicLazyReference<DiskTurns>()
     private let dirty = Mutex(DirtyRange())
     /// The block at which a read has failed last, and until when it counts as unreadable.
     private let badBlock = Mutex<(Range<Int>, FileError, ContinuousClock.Instant)?>(nil)
@@ -71,6 +72,12 @@ final class PosixFile: DiscardableFile {
 
     func yieldToSyncs() { isYielding.store(true, ordering: .relaxed) }
 
+    /// The turns of the file's device, which are looked up once.
+    private var turns: DiskTurns? {
+        if let known = knownTurns.load() { return known }
+        return descriptor.flatMap(DiskTurns.of(descriptor:)).map { knownTurns.storeIfNil($0) }
+    }
+
     /// Calls `transfer` with a range of the file: whole, or in chunks that take turns if syncs
     /// contend for the disk. It returns the number of bytes transferred, and a short count ends the
     /// work. Returns the total.
@@ -80,9 +87,7 @@ final class PosixFile: DiscardableFile {
         _ range: Range<Int>, needsDisk: (Range<Int>) -> Bool = { _ in true },
         _ transfer: (Range<Int>) throws(FileError) -> Int
     ) throws(FileError) -> Int {
-        guard let turns = DiskTurns.of(descriptor: number.load(ordering: .relaxed)),
-            turns.isContended
-        else { return try transfer(range) }
+        guard let turns, turns.isContended else { return try transfer(range) }
         var rest = range
         while !rest.isEmpty {
             let chunk = rest.prefix(DiskTurns.chunkBytes)

@@ -114,7 +114,6 @@ package final class GroupCommit {
             round.removeFirst()
         }
         roundSegments += effects.together.count
-        writes.memoryUsed(tails?.usage ?? 0)
         if !staged.isEmpty || lastCommit.map({ now - $0 < Self.busyNs }) == true {
             effects.concurrent += exchange(&effects.inline, with: [])
         }
@@ -167,7 +166,9 @@ package final class GroupCommit {
 
     /// Removes and returns the writes of segments that are due. No request waits for them, so the
     /// caller runs them on another thread.
-    package func takeWrites(now: Int64) -> [Write] { writes.takeDue(now: now) }
+    package func takeWrites(now: Int64) -> [Write] {
+        writes.takeDue(now: now, usage: tails?.usage ?? 0)
+    }
 
     /// Selects a few journaled partitions in rotation. The kernel would otherwise write the
     /// segments of all at once, and the journal's syncs would wait behind them.

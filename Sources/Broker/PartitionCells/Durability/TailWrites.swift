@@ -67,7 +67,6 @@ struct TailWrites {
     private var ripe: [PartitionCell] = []
     private var lastStaged: Int64 = 0
     private var nextStep = Int64.min
-    private var usage = 0.0
 
     /// Records that a partition holds memory.
     mutating func staged(_ cell: PartitionCell, hasLargePiece: Bool, now: Int64) {
@@ -76,17 +75,16 @@ struct TailWrites {
         if hasLargePiece { ripe.append(cell) }
     }
 
-    /// Records the share of the memory that is in use.
-    mutating func memoryUsed(_ share: Double) { usage = share }
-
     /// When `takeDue` has work without a further round; `nil` if no partition holds memory.
     var nextDue: Int64? { holders.isEmpty ? nil : ripe.isEmpty ? lastStaged + Self.quietNs : 0 }
 
     /// Removes and returns the writes that are due.
-    mutating func takeDue(now: Int64) -> [Write] {
+    ///
+    /// - Parameter usage: the share of the memory that is in use.
+    mutating func takeDue(now: Int64, usage: Double) -> [Write] {
         var writes = ripe.map { Write(cell: $0, releases: false) }
         ripe.removeAll(keepingCapacity: true)
-        for _ in 0..<dueCount(now: now) {
+        for _ in 0..<dueCount(now: now, usage: usage) {
             let cell = holders.removeFirst().cell
             holderIDs.remove(CellID(cell))
             writes.append(Write(cell: cell, releases: true))
@@ -96,7 +94,7 @@ struct TailWrites {
     }
 
     /// Returns how many of the oldest holders must release their memory.
-    private func dueCount(now: Int64) -> Int {
+    private func dueCount(now: Int64, usage: Double) -> Int {
         guard now < lastStaged + Self.quietNs else { return holders.count }
         guard now >= nextStep else { return 0 }
         let size = max(Self.minPartitionsInStep, holders.count / Self.stepsForAll)

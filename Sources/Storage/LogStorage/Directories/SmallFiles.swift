@@ -1,6 +1,6 @@
 /// Whole-file I/O for the top-level files of a log directory: checkpoints, `meta.properties` and
 /// markers.
-enum SmallFile {
+package enum SmallFile {
     /// The maximum file size in bytes, which is enough for a checkpoint of a million partitions.
     static let byteLimit = 256 << 20
 
@@ -10,7 +10,7 @@ enum SmallFile {
     }
 
     /// Returns the directory that contains `path`.
-    static func parent(of path: String) -> String {
+    package static func parent(of path: String) -> String {
         guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }

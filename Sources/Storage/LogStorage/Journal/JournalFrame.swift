@@ -21,7 +21,7 @@ struct JournalEntry: Equatable {
 
 /// One write of the journal: a header and entries, padded to whole blocks so that a torn write
 /// cannot affect another frame (docs/reference/formats.md).
-struct JournalFrame {
+package struct JournalFrame {
     static let blockBytes = 4096
     static let maxBytes = 4 << 20
     static let headerBytes = 44
@@ -46,6 +46,19 @@ struct JournalFrame {
 
     /// Returns `count` rounded up to whole blocks.
     static func padded(_ count: Int) -> Int { (count + blockBytes - 1) / blockBytes * blockBytes }
+
+    /// Returns a frame without padding, given its contents from the version on.
+    package static func encoded(fileID: Int64, _ contents: [UInt8]) -> [UInt8] {
+        var body = WireWriter()
+        body.write(Int32(versionPosition + contents.count))
+        body.write(fileID)
+        body.writeRaw(contents)
+        var frame = WireWriter()
+        frame.write(magic)
+        frame.write(CRC32C.checksum(body.bytes))
+        frame.writeRaw(body.bytes)
+        return frame.toArray()
+    }
 
     /// Reads the frame at `position`. Returns `nil` if there is none, or its checksum is wrong.
     ///

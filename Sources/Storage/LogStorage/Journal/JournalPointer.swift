@@ -1,4 +1,3 @@
-import KafkaRecords
 import KafkaWire
 
 /// The contents of `martlet.journal` while the journal is outside the log directory: one frame of a
@@ -14,20 +13,13 @@ struct JournalPointer {
 
     /// Returns the file's contents.
     func encoded() -> [UInt8] {
-        let paths = Array("\(path)\0\(directory)".utf8)
-        var body = WireWriter()
-        body.write(Int32(JournalFrame.headerBytes + paths.count))
-        body.write(id)
-        body.write(Self.version)
+        var contents = WireWriter()
+        contents.write(Self.version)
         // The two sequence numbers of a frame.
-        body.write(Int64(0))
-        body.write(Int64(0))
-        body.writeRaw(paths)
-        var frame = WireWriter()
-        frame.write(JournalFrame.magic)
-        frame.write(CRC32C.checksum(body.bytes))
-        frame.writeRaw(body.bytes)
-        return frame.toArray()
+        contents.write(Int64(0))
+        contents.write(Int64(0))
+        contents.writeRaw(Array("\(path)\0\(directory)".utf8))
+        return JournalFrame.encoded(fileID: id, contents.toArray())
     }
 }
 

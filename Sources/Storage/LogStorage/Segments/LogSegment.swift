@@ -484,7 +484,6 @@ final class LogSegment {
     func cut(to validBytes: Int) throws(FileError) {
         forgetBatches()
         let file = try file()
-        tail.release()
         if try file.size != validBytes {
             try file.truncate(to: validBytes)
             try file.sync()

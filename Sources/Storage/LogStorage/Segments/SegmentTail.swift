@@ -38,7 +38,7 @@ struct SegmentTail {
 
     // MARK: Appends
 
-    /// Adds batches that the file lacks. Returns `false` if there is no room for them.
+    /// Adds batches that the file lacks. Returns `false` if they do not fit in memory.
     ///
     /// - Parameter position: the size of the segment without them.
     mutating func append(_ bytes: RawSpan, at position: Int, budget: (any TailBudget)?) -> Bool {
