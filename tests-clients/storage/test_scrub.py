@@ -108,3 +108,5 @@ def test_the_console_shows_damage_and_progress(user, node):
     found |= {"rows": [], "differing": 2}
     expect(page.get_by_text("The replicas of 2 partitions differ")).to_be_visible(timeout=15_000)
     expect(page.get_by_text("No damage is known")).to_have_count(0)
+    found |= {"damagedJournals": 1}
+    expect(page.get_by_text("may be lost with 1 damaged journal")).to_be_visible(timeout=15_000)

@@ -223,9 +223,11 @@ function scrubText({ scrubbers, unknown: silent }) {
 }
 
 /** Returns warnings about the findings that the table of damage omits. */
-function otherFindings({ differing, hasHidden }) {
+function otherFindings({ differing, damagedJournals, hasHidden }) {
     return [
         differing && `The replicas of ${counted(differing, 'partition')} differ.`,
+        damagedJournals &&
+            `Acknowledged records may be lost with ${counted(damagedJournals, 'damaged journal')}.`,
         hasHidden && 'There are findings in topics that you may not describe.',
     ]
         .filter(Boolean)

@@ -93,6 +93,7 @@ extension ConsoleAPI {
             "rows": .array(rows), "scrubbers": .array(scrubbers),
             "unknown": .array(unknown.map { .integer($0.rawValue) }),
             "differing": .integer(Set(verdicts.map(\.partition)).count),
+            "damagedJournals": .integer(statuses.flatMap(\.value.damagedJournals).count),
             "hasHidden": .boolean(statuses.contains { $0.value.hidden > 0 }),
         ])
     }
