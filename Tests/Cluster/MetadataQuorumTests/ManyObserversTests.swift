@@ -5,7 +5,7 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// A sole voter, and observers that fetch again as soon as they have a response.
+/// A sole voter, and observers that fetch again `delayMs` after they have a response.
 private final class ObservedLeader {
     let disk = MemoryFileSystem()
     let member: QuorumReplica
@@ -13,6 +13,10 @@ private final class ObservedLeader {
     /// The log end offset of each observer.
     private(set) var offsets: [Int64]
     private(set) var responses = 0
+    /// Returns the time that an observer takes to apply a response.
+    var delayMs: (Int) -> Int64 = { _ in 0 }
+    /// The observers that are applying a response, by the time of their next fetch.
+    private var applying: [Int64: [Int]] = [:]
 
     init(observers: Int) throws {
         try disk.createDirectory("/meta")
@@ -52,7 +56,12 @@ private final class ObservedLeader {
             if let last = batches.last { offsets[index] = last.lastOffset.rawValue + 1 }
             try #require(offsets[index] == reply.highWatermark)
             responses += 1
-            fetch(index)
+            let delay = delayMs(index)
+            if delay == 0 {
+                fetch(index)
+            } else {
+                applying[now.monotonicMs + delay, default: []].append(index)
+            }
         }
     }
 
@@ -60,6 +69,7 @@ private final class ObservedLeader {
 
     func advance(ms: Int64) throws {
         now.monotonicNs += ms * 1_000_000
+        for index in applying.removeValue(forKey: now.monotonicMs) ?? [] { fetch(index) }
         if let due = member.nextDeadline, due <= now.monotonicMs { member.tick(now: now) }
         try deliver()
     }
@@ -80,6 +90,45 @@ private final class ObservedLeader {
         try leader.advance(ms: 400)
         #expect(leader.isReplicated && leader.responses == 2000)
         #expect(leader.member.nextDeadline == 10_500)
+    }
+
+    /// A record is committed every 50 ms. Observer 0 keeps up, and so receives every round.
+    @Test(arguments: [
+        (observers: 1000, slow: 999, delayMs: 100, pauseMs: 500),
+        (observers: 1000, slow: 999, delayMs: 400, pauseMs: 1600),
+        (observers: 1000, slow: 999, delayMs: 750, pauseMs: 3000),
+        (observers: 1000, slow: 999, delayMs: 60_000, pauseMs: 3000),
+        (observers: 1000, slow: 501, delayMs: 400, pauseMs: 1600),
+        (observers: 1000, slow: 500, delayMs: 60_000, pauseMs: 500),
+        (observers: 100, slow: 99, delayMs: 60_000, pauseMs: 300),
+        (observers: 15, slow: 14, delayMs: 60_000, pauseMs: 50),
+    ])
+    func slowMajorityGetsFewerRounds(observers: Int, slow: Int, delayMs: Int, pauseMs: Int) throws {
+        let leader = try ObservedLeader(observers: observers)
+        leader.delayMs = { (1...slow).contains($0) ? Int64(delayMs) : 0 }
+        try leader.append()
+        try leader.deliver()
+        let first = leader.offsets[0]
+        while leader.offsets[0] == first, leader.now.monotonicMs < 5000 {
+            try leader.append()
+            try leader.advance(ms: 50)
+        }
+        #expect(leader.now.monotonicMs == Int64(pauseMs))
+    }
+
+    @Test func burstCostsStarvedObserversFewResponsesUntilTheyRecover() throws {
+        let leader = try ObservedLeader(observers: 200)
+        func responsesPerObserver(delayMs: Int64) throws -> Int {
+            let before = leader.responses
+            leader.delayMs = { _ in delayMs }
+            for _ in 0..<60 {
+                try leader.append()
+                try leader.advance(ms: 50)
+            }
+            return (leader.responses - before) / 200
+        }
+        #expect(try responsesPerObserver(delayMs: 150) <= 6)
+        #expect(try responsesPerObserver(delayMs: 0) >= 28)
     }
 
     @Test(arguments: [ObserverFetches.minPacedObservers - 1, ObserverFetches.minPacedObservers])

@@ -88,7 +88,11 @@ extension QuorumReplica {
         var reads = SharedReads()
         if !awaitsRound, let answer = try news(for: parked, role, &reads) { return answer }
         guard mayWait else { return nothing(for: parked, role) }
-        if isVoter { role.parked.append(parked) } else { role.observerFetches.park(parked) }
+        if isVoter {
+            role.parked.append(parked)
+        } else {
+            role.observerFetches.park(parked, now: now.monotonicMs)
+        }
         return nil
     }
 
@@ -113,7 +117,7 @@ extension QuorumReplica {
             if let bytes = try serve(fetch, role, &reads) {
                 role.observerFetches.sent(bytes: bytes)
             } else {
-                role.observerFetches.park(fetch)
+                role.observerFetches.park(fetch, now: now.monotonicMs)
             }
         }
     }
