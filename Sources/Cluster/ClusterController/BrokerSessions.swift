@@ -13,8 +13,6 @@ public struct BrokerSessions: Sendable {
         var isInherited = false
         /// When a contact last ended a silence of at least `overdueMs`.
         var resumed: Int64?
-        /// When a contact last ended a silence of at least `lateMs`.
-        var lastLate: Int64?
         /// The metadata log offset that the broker has applied.
         var metadataOffset: Int64 = -1
         /// Since when punctual heartbeats have reported the same outdated `metadataOffset`.
@@ -31,6 +29,11 @@ public struct BrokerSessions: Sendable {
     }
 
     private var sessions: [Int32: Session] = [:]
+    /// The two brokers whose late heartbeats arrived last, oldest first. They outlast their
+    /// sessions, so that fencing does not erase the evidence of an overload.
+    private var lateArrivals: [(broker: Int32, time: Int64)] = []
+    /// The epochs of the brokers that were fenced as unresponsive, until their next contact.
+    private var presumedDead: [Int32: Int64] = [:]
     /// The time without a heartbeat after which a session expires, in milliseconds.
     public let timeoutMs: Int64
     /// The silence that indicates a fault rather than the interval between heartbeats.
@@ -85,8 +88,9 @@ public struct BrokerSessions: Sendable {
         var session = sessions[broker] ?? Session(epoch: epoch, lastContact: now)
         if session.epoch != epoch { session = Session(epoch: epoch, lastContact: now) }
         if now - session.lastContact >= overdueMs { session.resumed = now }
-        if now - session.lastContact >= lateMs {
-            session.lastLate = now
+        let wasPresumedDead = presumedDead.removeValue(forKey: broker) == epoch
+        if now - session.lastContact >= lateMs || wasPresumedDead {
+            lateArrivals = lateArrivals.filter { $0.broker != broker }.suffix(1) + [(broker, now)]
             session.behindSince = nil
         }
         if metadataOffset != session.metadataOffset { session.behindSince = nil }
@@ -113,6 +117,19 @@ public struct BrokerSessions: Sendable {
     public mutating func end(_ broker: Int32) {
         sessions[broker] = nil
         extended.remove(broker)
+    }
+
+    /// Ends the session of a broker that is fenced as unresponsive. If the same process makes
+    /// contact again, its heartbeat counts as late.
+    public mutating func presumeDead(_ broker: Int32, epoch: Int64) {
+        end(broker)
+        presumedDead[broker] = epoch
+    }
+
+    /// Returns whether late heartbeats of at least two brokers have arrived within `timeoutMs`.
+    /// Silence is then no evidence that a broker is dead (ADR 96).
+    public func isOverloaded(now: Int64) -> Bool {
+        lateArrivals.count { now - $0.time < timeoutMs } > 1
     }
 
     /// Returns whether the broker has a session at this epoch.
@@ -178,9 +195,8 @@ public struct BrokerSessions: Sendable {
         let silent = sessions.values.count {
             now - $0.lastContact - stalledMs($0.lastContact) >= lateMs
         }
-        let late = sessions.values.count { $0.lastLate.map { now - $0 < timeoutMs } == true }
         let isOutage = Self.isMost(silent, of: count)
-        let factor = late > 1 ? Self.overloadFactor : isOutage ? Self.outageFactor : 1
+        let factor = isOverloaded(now: now) ? Self.overloadFactor : isOutage ? Self.outageFactor : 1
         if factor >= allowance.factor || now >= allowance.until {
             allowance = (factor, now + overdueMs)
         }

@@ -8,6 +8,7 @@ import KafkaWire
 extension ActiveController {
     /// The maximum time between two fencing passes while brokers are waiting to be fenced, in ms.
     private static let maxFencingPauseMs: Int64 = 100
+    private static let lateHeartbeats = "the heartbeats of several brokers are late"
 
     /// Renews the session of a broker that made contact at `now` (monotonic ms).
     func recordHeartbeat(from broker: Int32, epoch: Int64, metadataOffset: Int64, now: Int64) {
@@ -114,7 +115,7 @@ extension ActiveController {
             reasons[broker] = "no heartbeat was received for \(sessions.timeoutMs) ms"
         }
         for broker in reasons.keys {
-            sessions.end(broker)
+            sessions.presumeDead(broker, epoch: image.brokers[broker]?.epoch ?? -1)
             suspects.recordFencing(of: broker, now: now)
             spared.remove(broker)
         }
@@ -160,6 +161,7 @@ extension ActiveController {
             isWidespread && $0.evidence != .successor
         }
         postpone("live brokers refuse connections too") { $0.evidence == .contradicted }
+        postpone(Self.lateHeartbeats) { $0.isOnlySilent && sessions.isOverloaded(now: now) }
         let spared = decider.irreplaceableLeaders(
             among: Set(verdicts.filter { $0.evidence == .unconfirmed }.map(\.broker)))
         postpone("a partition has no other in-sync replica") { spared.contains($0.broker) }
@@ -170,9 +172,7 @@ extension ActiveController {
         let known = sessions.extended
         let dead = Set(suspects.deferred.filter { $0.value.evidence == .confirmed }.keys)
         let expired = sessions.takeExpired(now: now, dead: dead, stalledMs: stalls.duration)
-        reportDeferral(
-            of: sessions.extended.subtracting(known).sorted(),
-            "the heartbeats of several brokers are late")
+        reportDeferral(of: sessions.extended.subtracting(known).sorted(), Self.lateHeartbeats)
         return expired
     }
 

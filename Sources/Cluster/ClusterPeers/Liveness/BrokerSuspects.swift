@@ -40,6 +40,8 @@ package struct BrokerSuspects {
         /// The reason, for the operator.
         package let reason: String
         package let evidence: Evidence
+        /// Whether no probe has failed, other than by a timeout. A starved broker appears so.
+        package let isOnlySilent: Bool
     }
 
     private struct Suspect {
@@ -223,7 +225,9 @@ package struct BrokerSuspects {
             if needsWitness(suspect) { evidence = isContradicted ? .contradicted : .unconfirmed }
             if suspect.cause.hasSuccessor { evidence = .successor }
             verdicts.append(
-                Verdict(broker: broker, epoch: suspect.epoch, reason: reason, evidence: evidence))
+                Verdict(
+                    broker: broker, epoch: suspect.epoch, reason: reason, evidence: evidence,
+                    isOnlySilent: !suspect.isDead && suspect.failedProbes == 0))
         }
         return verdicts
     }

@@ -101,6 +101,67 @@ import Testing
         #expect(many.fenced == [10])
     }
 
+    /// Returns 20 brokers, of which the last `late` have just sent a heartbeat after 5 s.
+    private func cluster(late: Int) throws -> ScriptedBrokers {
+        let many = try ScriptedBrokers(count: 20)
+        try many.run(ms: 5000, alive: many.ids.dropLast(late))
+        try many.sendHeartbeats(many.ids)
+        return many
+    }
+
+    /// A starved broker closes its connection when a heartbeat times out, and ignores the probe.
+    @Test(arguments: [1, 2])
+    func disconnectDuringAnOverloadWritesNoRecord(late: Int) throws {
+        let many = try cluster(late: late)
+        let end = many.node.view.imageOffset
+        many.clients[10]?.disconnect()
+        try many.run(ms: 3000, alive: Array(many.ids.dropFirst()), failing: [10], with: .timedOut)
+        #expect(many.fenced == (late > 1 ? [] : [10]))
+        #expect((many.node.view.imageOffset == end) == (late > 1))
+    }
+
+    @Test func silentBrokerIsFencedByItsSessionOnceTheOverloadHasEnded() throws {
+        let many = try cluster(late: 2)
+        many.clients[10]?.disconnect()
+        try many.run(ms: 9050, alive: Array(many.ids.dropFirst()), failing: [10], with: .timedOut)
+        #expect(many.fenced == [10])
+    }
+
+    @Test(arguments: [false, true])
+    func deadBrokerIsFencedEarlyDuringAnOverload(isRefused: Bool) throws {
+        let many = try cluster(late: 2)
+        many.clients[10]?.disconnect()
+        try many.run(
+            ms: isRefused ? 50 : 550, failing: [10],
+            with: isRefused ? .refused("down") : .unreachable("no route"))
+        #expect(many.fenced == [10])
+    }
+
+    /// Two more brokers are starved for 10 s, every 5 s. Only the first two are fenced.
+    @Test func fencedBrokersThatReturnProtectTheNextOnes() throws {
+        let many = try ScriptedBrokers(count: 20)
+        var fenced: Set<Int32> = []
+        for second in Int32(0)..<50 {
+            let alive = many.ids.filter { !(1...9).contains(second - ($0 - 10) / 2 * 5) }
+            for id in alive { _ = try many.clients[id]?.call(many.heartbeat(id)) }
+            try many.run(ms: 1000)
+            fenced.formUnion(many.fenced)
+        }
+        #expect(fenced == [10, 11])
+    }
+
+    @Test(arguments: [Int64(1), 2])
+    func restartedBrokersAreNoOverload(epoch: Int64) {
+        var sessions = BrokerSessions(image: .empty, timeoutMs: 9000, now: 0)
+        for id in all {
+            sessions.presumeDead(id, epoch: 1)
+            sessions.touch(id, epoch: epoch, metadataOffset: 1, now: 0)
+            sessions.end(id)
+        }
+        #expect(sessions.isOverloaded(now: 8999) == (epoch == 1))
+        #expect(!sessions.isOverloaded(now: 9000))
+    }
+
     @Test func longHeartbeatIntervalIsNoOverload() {
         var sessions = BrokerSessions(image: .empty, timeoutMs: 3000, now: 0)
         for id in all { sessions.touch(id, epoch: 1, metadataOffset: 1, now: 0) }
