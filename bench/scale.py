@@ -132,12 +132,13 @@ class Run:
         self.client("read")
         fenced = self.cluster.fenced()
         assert dead <= set(fenced), "the metadata log lacks the fencing of a killed broker"
-        others = [number for number in fenced if number not in dead]
-        self.note("live brokers that were fenced", str(len(others)))
+        # Each killed broker is fenced once. A further fencing hit its restarted process.
+        others = len(fenced) - len(dead)
+        self.note("live brokers that were fenced", str(others))
         if seconds > MAX_FAILOVER_SECONDS:
             self.misses.append(f"the failover took {seconds:.1f} s")
         if others:
-            self.misses.append(f"live brokers were fenced {len(others)} times")
+            self.misses.append(f"live brokers were fenced {others} times")
 
 
 def private_memory(nodes: list[Any]) -> str:

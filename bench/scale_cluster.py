@@ -140,6 +140,12 @@ class LargeCluster:
     def await_in_sync(self, topics: list[str]) -> None:
         self.await_partitions(topics, "full ISRs", lambda _, isr: len(isr) == REPLICAS)
 
+    def await_replicas(self, topics: list[str], brokers: set[int]) -> None:
+        """Waits until the brokers are in the ISRs of all their partitions."""
+        def are_in_sync() -> bool:
+            return all(brokers & set(replicas) <= set(isr) for _, replicas, isr in self.partitions(topics).values())
+        wait_for(are_in_sync, "replicas in sync", TIMEOUT_SECONDS, 0.25)
+
     def fenced(self) -> list[int]:
         return fenced_brokers(self.controllers[0])
 
