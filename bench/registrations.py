@@ -5,8 +5,8 @@
 Each cluster is that of scale.py with 10 empty partitions for each broker. First single brokers are killed and started
 again, one after the other, and then a whole rack. A figure is the work from the start of the processes until all ISRs
 are full and the cluster has settled, minus the idle work of the same time, for each restarted broker. CPU time and
-context switches are read from /proc, so other load on the machine changes them little. MARTLET overrides the
-binary's path.
+context switches are read from /proc, and fetches from the active controller's metrics. Other load prolongs a restart,
+which then takes more fetches. MARTLET overrides the binary's path.
 """
 
 import argparse
@@ -71,14 +71,18 @@ class Count:
         self.groups = {"the active controller": [self.controller],
                        "another broker": [node for node in cluster.brokers[1:] if node not in cluster.rack]}
         time.sleep(SETTLE_SECONDS)
-        before = self.work()
+        fetches, before = self.fetches(), self.work()
         time.sleep(IDLE_SECONDS)
         self.idle = {name: work.minus(before[name]) for name, work in self.work().items()}
+        self.idle_fetches = self.fetches() - fetches
         for name, work in self.idle.items():
             self.note(f"idle: CPU ms of {name} in a second", f"{work.cpu_ms / IDLE_SECONDS:.2f}")
 
     def work(self) -> dict[str, Work]:
         return {name: Work.of(nodes) for name, nodes in self.groups.items()}
+
+    def fetches(self) -> int:
+        return self.cluster.metadata_fetches(self.controller)
 
     def note(self, name: str, figure: str) -> None:
         self.figures[name] = figure
@@ -91,7 +95,7 @@ class Count:
         self.cluster.await_leaders(self.topics, {node.number for node in nodes})
         time.sleep(SETTLE_SECONDS)
         records = len(metadata_matches(self.controller, "payload"))
-        begun, before = time.monotonic(), self.work()
+        fetches, begun, before = self.fetches(), time.monotonic(), self.work()
         for step in steps:
             self.cluster.start(step)
             started = {node.number for node in step}
@@ -103,6 +107,8 @@ class Count:
             work = total.minus(before[group]).minus(self.idle[group], idle_periods)
             self.note(f"{name}: CPU ms of {group}", f"{work.cpu_ms / len(nodes):.2f}")
             self.note(f"{name}: context switches of {group}", f"{work.switches / len(nodes):.1f}")
+        fetches = self.fetches() - fetches - self.idle_fetches * idle_periods
+        self.note(f"{name}: metadata fetches of all nodes", f"{fetches / len(nodes):.0f}")
         self.note(f"{name}: CPU ms of the restarted broker", f"{Work.of(nodes).cpu_ms:.0f}")
         self.note(f"{name}: seconds until all are in sync", f"{seconds:.1f}")
         records = len(metadata_matches(self.controller, "payload")) - records

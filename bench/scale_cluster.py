@@ -6,6 +6,7 @@ import signal
 import struct
 import subprocess
 import time
+import urllib.request
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -75,8 +76,9 @@ class LargeCluster:
         # The broker whose Metadata responses are polled. It runs at normal priority, as if on its own machine.
         self.observer = self.brokers[0]
         self.bootstrap = ",".join(node.bootstrap for node in self.brokers[:3])
+        self.admin = {node.number: f"127.0.0.1:{free_port()}" for node in self.controllers}
         for node in self.controllers:
-            node.write_config({"martlet.admin.listener": f"127.0.0.1:{free_port()}"})
+            node.write_config({"martlet.admin.listener": self.admin[node.number]})
         for index, node in enumerate(self.brokers):
             if node is not self.observer:
                 node.software = YieldingMartlet()
@@ -145,6 +147,12 @@ class LargeCluster:
         def are_in_sync() -> bool:
             return all(brokers & set(replicas) <= set(isr) for _, replicas, isr in self.partitions(topics).values())
         wait_for(are_in_sync, "replicas in sync", TIMEOUT_SECONDS, 0.25)
+
+    def metadata_fetches(self, controller: Any) -> int:
+        """Returns the number of Fetch requests that a controller has served."""
+        with urllib.request.urlopen(f"http://{self.admin[controller.number]}/metrics") as response:
+            metrics = response.read().decode()
+        return sum(map(int, re.findall(r'requests_total\{request="Fetch",.*\} (\d+)', metrics)))
 
     def fenced(self) -> list[int]:
         return fenced_brokers(self.controllers[0])

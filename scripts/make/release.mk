@@ -39,6 +39,10 @@ endif
 scale: build clients
 	$(VENV)/bin/python bench/scale.py $(SIZES)
 
+## registrations: the work of a broker's restart in clusters of several sizes; BROKERS="100 300" selects them
+registrations: build clients
+	$(VENV)/bin/python bench/registrations.py $(BROKERS)
+
 ## growth: every request and listing on a large cluster and on a tenth of it; SCALE=0.1 and ONLY=Acls shorten the run
 growth: build clients
 	$(VENV)/bin/python bench/growth.py $(if $(SCALE),--scale $(SCALE)) $(if $(ONLY),--only '$(ONLY)')
@@ -140,5 +144,5 @@ previous-release: $(if $(PREVIOUS_MARTLET),,.build/previous/martlet)
 chaos: programs clients
 	ROUNDS=$(or $(ROUNDS),200) $(VENV)/bin/python -m pytest -s -m slow tests-clients/replication/test_chaos.py
 
-.PHONY: bench scale growth churn link-order simulate planted marks coverage power-cuts fuzz fuzz-smoke release-check soak \
-    all-features test-tsan test-tsan-swift test-tsan-clients build-tsan previous-release chaos
+.PHONY: bench scale registrations growth churn link-order simulate planted marks coverage power-cuts fuzz fuzz-smoke \
+    release-check soak all-features test-tsan test-tsan-swift test-tsan-clients build-tsan previous-release chaos
