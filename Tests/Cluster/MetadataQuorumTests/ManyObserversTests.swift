@@ -128,7 +128,8 @@ private final class ObservedLeader {
             return (leader.responses - before) / 200
         }
         #expect(try responsesPerObserver(delayMs: 150) <= 6)
-        #expect(try responsesPerObserver(delayMs: 0) >= 28)
+        // One more pause of 600 ms, and then a round every 100 ms.
+        #expect(try responsesPerObserver(delayMs: 0) == 25)
     }
 
     @Test(arguments: [ObserverFetches.minPacedObservers - 1, ObserverFetches.minPacedObservers])
