@@ -20,6 +20,8 @@ struct Balancer {
         let now: Int64
 
         var image: MetadataImage { controller.image }
+        /// Whether the balancer is off, and has left no state.
+        var isOff: Bool { settings.mode == .off && state == nil }
         /// The balancer's moves in progress.
         var running: [BalancerMove] { state?.moves.filter { $0.isRunning(in: image) } ?? [] }
         var basis: Basis {

@@ -102,15 +102,15 @@ package final class BalancerAgent {
         phase = .inRound(isOutdated: false)
         let moment = observe()
         let settings = moment.settings
-        let isStopped = settings.mode == .off && moment.state == nil
-        guard !isStopped, moment.image.balancingBroker == moment.controller.settings.nodeID else {
+        guard !moment.isOff, moment.image.balancingBroker == moment.controller.settings.nodeID
+        else {
             balancer = nil
             lastSurvey = nil
             holders = nil
             samples = [:]
             warnings = []
             host.publish(nil)
-            return isStopped ? phase = .stopped : schedule(afterMs: settings.intervalMs)
+            return moment.isOff ? phase = .stopped : schedule(afterMs: settings.intervalMs)
         }
         balancer = balancer ?? Balancer()
         if settings.mode != .off, moment.now >= nextSurvey(settings) {
@@ -175,8 +175,8 @@ package final class BalancerAgent {
                 let moment = observe()
                 if balancer?.accept(moment) == true {
                     host.log(
-                        "Starting \(Wording.count(queue.count, "move")), which copy "
-                            + "\(queue.work.totalBytes) bytes, to "
+                        "Starting \(Wording.count(queue.count, "move")) of "
+                            + "\(queue.work.totalBytes) bytes in all, to "
                             + "\(Balancer.purposes(queue.reasons)).", isProblem: false)
                 }
                 poll(moment)
@@ -220,7 +220,7 @@ package final class BalancerAgent {
             status.problems.insert(
                 .init("The controller rejects the balancer's requests: \(rejection)"), at: 0)
         }
-        host.publish(status)
+        host.publish(moment.isOff ? nil : status)
         log(status, cancellations)
         let settings = moment.settings
         let isBusy = balancer.stage == .accepted || moment.state?.moves.isEmpty == false

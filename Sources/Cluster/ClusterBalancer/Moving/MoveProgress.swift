@@ -10,9 +10,8 @@ import NodeStatus
 struct MoveProgress {
     private struct Tracked {
         var sample: PartitionSample?
-        /// The size of each new replica.
-        var copied: [Int32: Int64] = [:]
-        var lastChange: Int64
+        /// The size of each new replica, and since when it has had it.
+        var copies: [Int32: (size: Int64, since: Int64)] = [:]
     }
 
     /// The throttle as a part of its maximum: at the start, and at the lowest. The repair of a lost
@@ -42,19 +41,18 @@ struct MoveProgress {
     ) {
         var next: [BalancedPartition: Tracked] = [:]
         for planned in starting {
-            next[planned.move.partition] = Tracked(sample: planned.sample, lastChange: load.atMs)
+            next[planned.move.partition] = Tracked(sample: planned.sample)
         }
         for move in running {
             let id = move.partition
-            var entry = tracked[id] ?? Tracked(lastChange: load.atMs)
+            var entry = tracked[id] ?? Tracked()
             let leader = image[id]?.leader ?? PartitionImage.noLeader
             entry.sample =
                 PartitionSample(id, leader: leader, load, after: entry.sample) ?? entry.sample
             for broker in move.added {
-                guard let size = load.brokers[broker]?.replicas[id]?.size else { continue }
-                if entry.copied.updateValue(size, forKey: broker) != size {
-                    entry.lastChange = load.atMs
-                }
+                let old = entry.copies[broker]
+                let size = load.brokers[broker]?.replicas[id]?.size ?? old?.size ?? 0
+                if size != old?.size { entry.copies[broker] = (size, load.atMs) }
             }
             next[id] = entry
         }
@@ -94,7 +92,7 @@ struct MoveProgress {
         let size = entry?.sample?.size ?? 0
         var copiedBytes: Int64 = 0
         for broker in move.added {
-            let copied = min(size, entry?.copied[broker] ?? 0)
+            let copied = min(size, entry?.copies[broker]?.size ?? 0)
             work.add(size - copied, from: leader, to: broker)
             copiedBytes += copied
         }
@@ -109,9 +107,16 @@ struct MoveProgress {
         now: Int64
     ) -> BalancerStatus.Problem? {
         let limitMs = max(Self.minStallMs, 5 * settings.intervalMs)
-        let stalled = running.filter { now - (tracked[$0.partition]?.lastChange ?? now) >= limitMs }
+        func stalledBrokers(_ move: BalancerMove) -> [Int32] {
+            let isr = image[move.partition]?.isr ?? []
+            return move.added.filter { broker in
+                let since = tracked[move.partition]?.copies[broker]?.since ?? now
+                return !isr.contains(broker) && now - since >= limitMs
+            }
+        }
+        let stalled = running.filter { !stalledBrokers($0).isEmpty }
         guard let first = stalled.first else { return nil }
-        let destinations = Set(stalled.flatMap(\.added)).sorted()
+        let destinations = Set(stalled.flatMap(stalledBrokers)).sorted()
         return BalancerStatus.Problem(
             "\(Wording.count(stalled.count, "move")) to \(Wording.brokers(destinations)) copied "
                 + "nothing for \(Wording.duration(ms: limitMs)). Check that the partition has a "
