@@ -277,6 +277,15 @@ struct RestorePlanner {
             notes.append("the config \(config.name) of broker \(config.resourceName)")
             return true
         }
+        // The restored brokers are other machines, and have no moves in progress.
+        let marks = ConfigKey.martletBalanceRemoveBrokers.name
+        plan.records.removeAll { record in
+            guard case .configRecord(let config) = record,
+                config.resourceType == ConfigResourceType.broker.rawValue
+            else { return false }
+            if config.name == marks { notes.append("the config \(marks)") }
+            return config.name == marks || config.name == BalancerState.key.name
+        }
         plan.omitted += notes
     }
 }
