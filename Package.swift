@@ -544,7 +544,10 @@ let programs: [Target] = [
     program("client-load", "bench/ClientLoad", ["MartletClient"]),
     program(
         "imagescale", "bench/ImageScale",
-        ["ClusterController", "KafkaProtocol", "KafkaWire", "MetadataQuorum"]),
+        [
+            "ClusterBalancer", "ClusterController", "KafkaProtocol", "KafkaWire", "MetadataQuorum",
+            "NodeStatus",
+        ]),
     program(
         "streams-load", "bench/StreamsLoad",
         ["ClientCore", "DiskStates", "KafkaWire", "MartletStreams", "StreamsCore"]),
@@ -579,6 +582,7 @@ let testTargets: [Target] = [
         data: ["Golden"]),
     tests("Storage/RemoteLog", ["TestSupport"], data: ["Aiven/Golden"]),
     tests("Storage/StoreBackends", ["NIOHTTP1", "NIOPosix"]),
+    tests("Cluster/ClusterBalancer", ["TestSupport"], data: ["Golden"]),
     tests("Cluster/ClusterController", ["KafkaRecords", "TestSupport"]),
     tests("Cluster/ClusterLinks"),
     tests("Cluster/KafkaCoordinators", ["TestSupport"], data: ["Golden", "Transcripts"]),

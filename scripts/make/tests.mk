@@ -12,8 +12,9 @@ SHARES := 20
 SHARE ?= $(shell scripts/share $(SHARES))
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
 # of their own: behind thousands of CPU-bound tests they would time out.
-CPU_BOUND := BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController ClusterFile ClusterLinks \
-    ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore DiskStates FuzzTargets HealthConditions HistoryChecker \
+CPU_BOUND := BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterBalancer ClusterController \
+    ClusterFile ClusterLinks ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore DiskStates FuzzTargets \
+    HealthConditions HistoryChecker \
     Iceberg IcebergOperations KafkaConfig KafkaConnection KafkaCoordinators KafkaProtocol KafkaRecords \
     KafkaReplication KafkaSecurity KafkaText KafkaWire Layering LogStorage MartletParquet MartletRegistry MessagingWire \
     MetadataQuorum MySQLCore ObjectStoreCore PostgresWire RESTCore Rebalancing RecordDigests RemoteLog \

@@ -116,10 +116,12 @@ import Testing
     }
 
     @Test func rejectsUnsupportedDynamicConfig() throws {
-        // `TieringRuleTests` covers the keys that depend on a remote store.
+        // `TieringRuleTests` covers the keys that depend on a remote store, and `StepTests` the
+        // balancer's.
         let taken = Set(
             Self.taken.map(\.key)
                 + ["grace.periods", "history", "new.topics", "owner"].map { "martlet.remote.\($0)" }
+                + BrokerConfigs.balancer.map(\.name)
         )
         var cluster = try TestCluster()
         for definition in BrokerConfigs.all where !definition.isReadOnly {
