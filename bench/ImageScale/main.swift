@@ -7,11 +7,11 @@ import MetadataQuorum
 /// Benchmarks a controller's metadata image for a large cluster. `imagescale PARTITIONS [BROKERS]`
 /// prints the bytes of memory per partition; the milliseconds to read and replay a snapshot file,
 /// to fence a broker, to replay the resulting records, and to write the snapshot; and the number of
-/// those records.
+/// those records. With `--decisions` first, it times the balancer instead (`Decisions.swift`).
 
 /// The number of partitions per topic. Each has three replicas.
-let partitionsPerTopic = 100
-let level = MetadataVersion.latestProduction
+var partitionsPerTopic: Int { 100 }
+var level: MetadataVersion { .latestProduction }
 
 func directory(of broker: Int) -> KafkaUUID { KafkaUUID(high: 1, low: UInt64(broker) + 1000) }
 
@@ -64,12 +64,17 @@ func milliseconds<T>(_ body: () throws -> T) rethrows -> (Double, T) {
     return (Double(spent.seconds) * 1e3 + Double(spent.attoseconds) / 1e15, value)
 }
 
-let arguments = CommandLine.arguments.dropFirst().map { Int($0) ?? 0 }
+let timesBalancer = CommandLine.arguments.dropFirst().first == "--decisions"
+let arguments = CommandLine.arguments.dropFirst(timesBalancer ? 2 : 1).map { Int($0) ?? 0 }
 let count = arguments.first ?? 0
 let brokers = arguments.count > 1 ? arguments[1] : 1000
 guard count >= partitionsPerTopic, brokers >= 6 else {
     print("usage: imagescale PARTITIONS [BROKERS]: \(partitionsPerTopic) or more, 6 or more")
     exit(1)
+}
+if timesBalancer {
+    try timeDecisions(partitions: count, brokers: brokers)
+    exit(0)
 }
 let path = NSTemporaryDirectory() + "imagescale-\(getpid()).checkpoint"
 defer { try? FileManager.default.removeItem(atPath: path) }

@@ -28,6 +28,8 @@ ifndef ONLY
 	$(VENV)/bin/python bench/change_capture.py
 	$(VENV)/bin/python bench/java_connector.py
 	$(VENV)/bin/python bench/healing.py
+	$(VENV)/bin/python bench/elasticity.py
+	.build/release/imagescale --decisions 200000
 	$(VENV)/bin/python bench/links.py
 	$(VENV)/bin/python bench/tables.py
 	$(MAKE) .build/minio
