@@ -12,7 +12,7 @@ enum RebalanceTool: Tool {
             .value(
                 "--plan-file", label: "file",
                 help: "The plan, in the JSON format of reassign-partitions. The plan command "
-                    + "writes it, and the other commands read it.")
+                    + "writes it, and execute, verify and cancel read it.")
         ]
     private static let goals: [OptionSpec] = [
         .value(
@@ -59,6 +59,13 @@ enum RebalanceTool: Tool {
             summary: "Print the progress of the plan in --plan-file. Exits with 0 if it is "
                 + "complete."),
         Verb(name: "cancel", summary: "Cancel the moves in --plan-file that are in progress."),
+        Verb(
+            name: "status",
+            summary: "Print what the balancer (martlet.balance) is doing or would do. Exits with 1 "
+                + "if it is blocked or cannot meet a goal.",
+            options: [.json]),
+        Verb(name: "pause", summary: "Pause the balancer, and wait until its moves are cancelled."),
+        Verb(name: "resume", summary: "Resume the balancer after a pause."),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -68,6 +75,14 @@ enum RebalanceTool: Tool {
         switch invocation.verb {
         case "plan": return try show(try makePlan(options, cluster), options, console)
         case "execute": return try execute(options, cluster, console)
+        case "status":
+            return try balancer(options, cluster, console).status(asJSON: options.has("--json"))
+        case "pause":
+            try balancer(options, cluster, console).pause()
+            return 0
+        case "resume":
+            try balancer(options, cluster, console).resume()
+            return 0
         case "verify":
             let plan = try read(try options.required("--plan-file"))
             return try RebalanceExecution(plan, cluster, console).verify() ? 0 : 1
@@ -76,6 +91,16 @@ enum RebalanceTool: Tool {
             try RebalanceExecution(plan, cluster, console).cancel()
             return 0
         }
+    }
+
+    private static func balancer(
+        _ options: ParsedOptions, _ cluster: AdminSession, _ console: Console
+    ) -> BalancerCommands {
+        let given = ["--bootstrap-server", "--command-config"].compactMap { name in
+            options.value(name).map { "\(name) \(Formatting.quoted($0))" }
+        }
+        return BalancerCommands(
+            cluster: cluster, console: console, connection: given.joined(separator: " "))
     }
 
     private static func read(_ path: String) throws -> ReassignmentPlan {
@@ -172,6 +197,7 @@ enum RebalanceTool: Tool {
             problems = report.plan.problems
             plan = reassignment(report.plan)
         }
+        balancer(options, cluster, console).warnOfUndoing(drained: try goals(options).drained)
         guard try RebalanceExecution(plan, cluster, console).run(settings) else {
             let again = file.map { "the same command with --plan-file \($0)" } ?? "execute again"
             throw Failure(
