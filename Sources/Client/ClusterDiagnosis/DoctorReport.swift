@@ -69,7 +69,7 @@ package struct DoctorReport {
                     + "list all\n\n"
             }
         }
-        text += gapLines
+        text += snapshot.balancerNotes.map { "note: \($0)\n" }.joined() + gapLines
         let brokers = Formatting.count(snapshot.brokers.count, "broker")
         let topics = Formatting.count(snapshot.topics.count, "topic")
         let groups = Formatting.count(snapshot.now.groups.count, "group")
@@ -130,7 +130,8 @@ package struct DoctorReport {
 
     /// The report as `martlet doctor --json` prints it.
     package var json: JSONValue {
-        [
+        let notes = snapshot.balancerNotes
+        return .members([
             "healthy": .boolean(exitCode == 0), "status": .string(status),
             "findings": .array(findings.map { json($0.finding, $0.check) }),
             "notChecked": .array(
@@ -140,7 +141,8 @@ package struct DoctorReport {
                         "subject": .string(gap.subject), "reason": .string(gap.reason),
                     ]
                 }),
-        ]
+            "notes": notes.isEmpty ? nil : JSONValue.strings(notes),
+        ])
     }
 
     private func json(_ finding: Finding, _ check: String) -> JSONValue {

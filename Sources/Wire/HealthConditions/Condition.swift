@@ -87,7 +87,7 @@ extension Condition {
     /// All conditions, in the order of `doctor`'s output.
     package static let all = [
         availability, disks, damage, network, tiers, links, tables, connect, machines, security,
-        load, groups,
+        load, balancer, groups,
     ].flatMap(\.self)
 
     private static let byID = Dictionary(uniqueKeysWithValues: all.map { ($0.id, $0) })

@@ -5,14 +5,18 @@ import KafkaWire
 /// Checks of broker configuration and reachability.
 extension ClusterSnapshot {
     func fencedBrokers() -> [Finding] {
-        brokers.filter { $0.reachability == .isOffline }.map { broker in
-            Finding(
+        let fenced = brokers.filter { $0.reachability == .isOffline }
+        let holders = fenced.isEmpty ? [] : replicaHolders
+        return fenced.map { broker in
+            var finding = Finding(
                 subject: "broker \(broker.id)", cause: "the broker is registered, but fenced",
                 remedy: "restart the broker or, if it is running, check its network path to the "
                     + "controller; if it is permanently lost, move its replicas "
                     + "(martlet rebalance execute --drain \(broker.id)) and unregister it "
                     + "(martlet cluster unregister --id \(broker.id))",
                 command: "martlet server --config server.properties")
+            adviseForBalancer(&finding, fenced: broker.id, holders: holders)
+            return finding
         }
     }
 

@@ -17,6 +17,8 @@ struct ClusterSnapshot {
     var tiers: [TopicPartition: PartitionTierStatus] = [:]
     /// The state of the recovery points; `nil` if no broker reports it.
     var recoveryPoint: RecoveryPointStatus?
+    /// The balancer at the time of the first sample; `nil` if the cluster has none.
+    var balancer: BalancerOverview?
     var links: [LinkOverview] = []
     var tables: [TableOverview] = []
     var connect = ConnectState()

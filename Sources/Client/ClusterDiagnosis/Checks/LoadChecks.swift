@@ -29,7 +29,8 @@ extension ClusterSnapshot {
     }
 
     func leaderSkew() -> [Finding] {
-        let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)
+        guard !isBalancerWorking else { return [] }
+        let ids = brokers.filter { $0.reachability != .isOffline && !isMarked($0.id) }.map(\.id)
         func counts(_ leader: (Partition) -> Int32?) -> [Int32: Int64] {
             var counts = Dictionary(uniqueKeysWithValues: ids.map { ($0, Int64(0)) })
             for id in now.partitions.values.compactMap(leader) { counts[id]? += 1 }
@@ -38,7 +39,9 @@ extension ClusterSnapshot {
         let slack: (Int32) -> Int64 = { _ in Self.fewLeaders }
         guard let found = overloaded(counts(\.expectedLeader), slack: slack) else { return [] }
         let isPlanned = overloaded(counts(\.replicas.first), slack: slack) != nil
-        return [
+        // The balancer also places leaders by their traffic and their rack.
+        if isPlanned, isBalancerIdle { return [] }
+        let finding =
             Finding(
                 subject: "broker \(found.id)",
                 cause:
@@ -49,11 +52,13 @@ extension ClusterSnapshot {
                     ? "martlet rebalance execute \(connection)"
                     : "martlet leader-election --election-type preferred --all-topic-partitions "
                         + connection)
-        ]
+        return [isPlanned && isBalancerOn ? leftToBalancer(finding) : finding]
     }
 
     func byteSkew() -> [Finding] {
-        let holders = reachableBrokers.filter { !$0.directories.isEmpty }
+        guard !isBalancerWorking else { return [] }
+        let staying = brokers.filter { !isMarked($0.id) }
+        let holders = staying.filter { $0.reachability == .reachable && !$0.directories.isEmpty }
         let amounts = Dictionary(uniqueKeysWithValues: holders.map { ($0.id, $0.bytes) })
         // Ignore differences below 1% of a broker's disk capacity.
         let slack = Dictionary(
@@ -61,17 +66,17 @@ extension ClusterSnapshot {
                 let sizes = broker.directories.values.map { $0.totalBytes ?? 0 }
                 return (broker.id, max(1 << 20, sizes.reduce(0, +) / 100))
             })
-        guard holders.count == brokers.count,
+        guard holders.count == staying.count,
             let found = overloaded(amounts, slack: { slack[$0] ?? 0 })
         else { return [] }
-        return [
+        let finding =
             Finding(
                 subject: "broker \(found.id)",
                 cause:
                     "the broker stores \(Formatting.bytes(found.amount)); the average is "
                     + "\(Formatting.bytes(found.mean))",
                 command: "martlet rebalance execute \(connection)")
-        ]
+        return [isBalancerOn ? leftToBalancer(finding) : finding]
     }
 
     func hotPartitions() -> [Finding] {

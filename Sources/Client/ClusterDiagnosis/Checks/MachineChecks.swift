@@ -33,8 +33,10 @@ extension ClusterSnapshot {
                     + "(\(Formatting.bytes(free)) of \(Formatting.bytes(total)))",
                 remedy: largest.map {
                     "reduce the retention of the largest topic, \($0.key) "
-                        + "(\(Formatting.bytes($0.value)) on this disk), or move replicas (martlet "
-                        + "rebalance)"
+                        + "(\(Formatting.bytes($0.value)) on this disk), or "
+                        + (isBalancerOn
+                            ? "add disk space to which the balancer can move replicas"
+                            : "move replicas (martlet rebalance)")
                 } ?? "the disk is filled by files other than Kafka logs; free some space",
                 command: largest.flatMap { topic in
                     retention.map { alter("topics", topic.key, "retention.ms=\(max(1, $0 / 2))") }

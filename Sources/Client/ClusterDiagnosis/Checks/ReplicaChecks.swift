@@ -12,11 +12,13 @@ extension ClusterSnapshot {
 
     func laggingReplicas() -> [Finding] {
         let away = Set(brokers.filter { $0.reachability == .isOffline }.map(\.id))
+        let targets = balancerTargets
         var stuck: [StuckReplica] = []
         for (id, partition) in now.partitions.sorted(by: { $0.key < $1.key }) {
             guard let leader = partition.leader else { continue }
             for replica in partition.replicas
             where !away.contains(replica) && isStuck(replica, of: id, partition) {
+                if targets[id]?.contains(replica) == true { continue }
                 stuck.append(StuckReplica(partition: id, leader: leader, follower: replica))
             }
         }

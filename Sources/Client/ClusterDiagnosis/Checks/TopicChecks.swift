@@ -100,7 +100,7 @@ extension ClusterSnapshot {
     /// more replicas on other brokers.
     private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
     {
-        let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)
+        let ids = brokers.filter { $0.reachability != .isOffline && !isMarked($0.id) }.map(\.id)
         let positions = Dictionary(zip(ids, ids.indices)) { first, _ in first }
         let moved = partitions.map { number, partition in
             let first = partition.replicas[0]

@@ -33,6 +33,8 @@ struct SnapshotQueries {
         ControllerQueries(session: session).probe(&snapshot)
         let samples = SampleQueries(session: session)
         snapshot.now = try samples.takeSample(&snapshot.brokers)
+        // Now, so that the status has every move that spans both samples.
+        snapshot.balancer = BalancerQuery(session: session).overview(snapshot.reachableBrokers)
         snapshot.topics = topics(snapshot.now)
         if Self.needsSecondSample(snapshot) {
             waiting()
