@@ -17,6 +17,9 @@ static const struct {
     {"api.js", (const unsigned char[]){
 #embed "Page/api.js" suffix(, 0)
     }},
+    {"balancer.js", (const unsigned char[]){
+#embed "Page/balancer.js" suffix(, 0)
+    }},
     {"brokers.js", (const unsigned char[]){
 #embed "Page/brokers.js" suffix(, 0)
     }},

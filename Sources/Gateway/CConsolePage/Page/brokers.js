@@ -1,5 +1,6 @@
 import { h, fill, failure, loading } from './dom.js';
 import { get, post } from './api.js';
+import { balancer } from './balancer.js';
 import { list, paged } from './list.js';
 import { change, changeButton, previewButton } from './change.js';
 import { command } from './commands.js';
@@ -49,7 +50,7 @@ export async function brokers(page) {
             {
                 title: 'Actions',
                 cell: (row) =>
-                    changeButton('Cancel', () => cancel(row, moves), {
+                    changeButton('Cancel', () => cancel(row, moves, automatic.isOn()), {
                         class: 'quiet',
                         'aria-label': `Cancel the reassignment of ${row.topic} ${row.partition}`,
                     }),
@@ -58,6 +59,7 @@ export async function brokers(page) {
         empty: () => h('p', null, 'No reassignments in progress.'),
     });
     const run = rebalanceProgress(page);
+    const automatic = balancer(page);
     page.show(
         h(
             'div',
@@ -66,7 +68,9 @@ export async function brokers(page) {
             h(
                 'div',
                 { class: 'actions' },
-                previewButton('Rebalance', 'Preview a rebalance', () => rebalance(() => [run.refresh(), moves.refresh()])),
+                previewButton('Rebalance', 'Preview a rebalance', () =>
+                    rebalance(() => [run.refresh(), moves.refresh()], automatic.isOn()),
+                ),
                 h(
                     'a',
                     { class: 'button', href: at('brokers', 'default') },
@@ -75,6 +79,7 @@ export async function brokers(page) {
             ),
         ),
         nodes,
+        automatic.element,
         h('h2', null, 'Reassignments'),
         run.element,
         moves.element,
@@ -315,13 +320,17 @@ function quorumTable(rows) {
     );
 }
 
-function cancel(row, moves) {
+function cancel(row, moves, isBalancerOn) {
     change({
         title: `Cancel the reassignment of ${row.topic} ${row.partition}`,
         action: 'Cancel reassignment',
         done: 'The reassignment was cancelled.',
         then: moves.refresh,
-        fields: [h('p', null, 'The partition keeps its original replicas. Data copied so far is deleted.')],
+        fields: [
+            h('p', null, 'The partition keeps its original replicas. Data copied so far is deleted.'),
+            isBalancerOn &&
+                h('p', null, 'The balancer may start this move again. To prevent that, pause it.'),
+        ],
         command: () =>
             `echo '${plan(row.topic, row.partition, row.replicas)}' > plan.json\n` +
             command('reassign-partitions', '--reassignment-json-file', 'plan.json', '--cancel'),

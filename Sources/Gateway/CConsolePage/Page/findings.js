@@ -23,6 +23,7 @@ import { count, counted, time } from './format.js';
  * @property {number} total
  * @property {number} time
  * @property {Finding[]} findings at most 20 for each check
+ * @property {string[]} notes information that is not a problem
  * @property {{checks: string[], subject: string, reason: string}[]} notChecked
  */
 
@@ -60,7 +61,7 @@ function item(finding) {
 }
 
 /** @param {Report} report */
-function content({ total, findings: all, notChecked }) {
+function content({ total, findings: all, notChecked, notes }) {
     const rank = (/** @type {Finding} */ one) => Number(one.severity === 'critical');
     const findings = [...all].sort((a, b) => rank(b) - rank(a));
     const list = h('ul', { class: 'findings' }, findings.slice(0, shown).map(item));
@@ -77,6 +78,7 @@ function content({ total, findings: all, notChecked }) {
         : h('p', { class: 'verdict good' }, icon('good'), 'All checks passed.');
     return [
         total ? list : nothing,
+        notes.map((text) => h('p', { class: 'hint' }, text)),
         findings.length > shown && h('div', null, more),
         total > findings.length &&
             h(

@@ -11,7 +11,7 @@ const shownProblems = 10;
 const words = (input) => input.value.split(/[\s,]+/).filter(Boolean);
 
 /** Evens the load of brokers, once it has been seen what that moves. */
-export function rebalance(then) {
+export function rebalance(then, isBalancerOn) {
     const brokers = { placeholder: 'none', autocomplete: 'off', pattern: '[0-9, ]*' };
     const drain = h('input', { ...brokers, autofocus: true });
     const fresh = h('input', brokers);
@@ -38,6 +38,13 @@ export function rebalance(then) {
                 field('Brokers to fill', fresh),
             ),
             h('p', { class: 'hint' }, 'Leave both empty to balance all brokers.'),
+            isBalancerOn &&
+                h(
+                    'p',
+                    { class: 'hint warn' },
+                    'The balancer is on, and may later undo these moves. To keep a drained broker ' +
+                        'empty, list it in martlet.balance.remove.brokers.',
+                ),
             preview,
         ],
         command: () => command('rebalance execute', flag('--drain', drain), flag('--fill', fresh)),

@@ -1,16 +1,53 @@
 import BlockingAdmin
 import Hummingbird
+import KafkaProtocol
+import KafkaSecurity
 import KafkaText
 import MartletClient
+import NodeStatus
 import Rebalancing
 
-/// Routes that plan, run and monitor a rebalance of the brokers' load.
+/// Routes that plan, run and monitor a rebalance, and that show and pause the balancer.
 extension ConsoleAPI {
     func addRebalanceRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.post, "rebalance/plan") { try await plan($0.body) }
         api.json(.post, "rebalance") { try await start($0.body) }
         api.json(.get, "rebalance") { _ in await progress() }
         api.json(.delete, "rebalance") { _ in try await changed { await rebalance.stop() } }
+        api.json(.get, "balancer") { _ in try await balancer() }
+        api.json(.post, "balancer/pause") { _ in try await setBalancerPaused(true) }
+        api.json(.delete, "balancer/pause") { _ in try await setBalancerPaused(false) }
+    }
+
+    /// Returns the balancer's configs and status, or an empty object if the cluster has none.
+    private func balancer() async throws -> JSONValue {
+        guard let overview = try await admin.balancer() else { return .object([:]) }
+        let purposes = (overview.status?.moves ?? []).map(\.reason.purpose)
+        return [
+            "mode": .string(overview.mode), "isPaused": .boolean(overview.isPaused),
+            "marked": .array(overview.marked.map { .integer($0) }),
+            "remarks": .strings(overview.remarks),
+            "status": overview.status?.json ?? .null, "purposes": .strings(purposes),
+            "mayPause": .boolean(try await mayAlterConfigs()),
+        ]
+    }
+
+    /// Returns whether the user has ALTER_CONFIGS on the cluster. The brokers enforce it.
+    private func mayAlterConfigs() async throws -> Bool {
+        let request = DescribeClusterRequest(includeClusterAuthorizedOperations: true)
+        let response = try await admin.send(request, to: .any, versions: 0...2).response
+        // Without DESCRIBE on the cluster, the response lists no operations at all.
+        let operations = response.clusterAuthorizedOperations
+        return !operations.allow(.describe) || operations.allow(.alterConfigs)
+    }
+
+    private func setBalancerPaused(_ isPaused: Bool) async throws -> JSONValue {
+        guard try await admin.balancerConfigs() != nil else {
+            throw ConsoleError(
+                409, "this cluster has no balancer",
+                remedy: "Upgrade all nodes to a release of Martlet that has one.")
+        }
+        return try await changed { try await admin.setBalancerPaused(isPaused) }
     }
 
     /// Returns the planned moves without applying them.

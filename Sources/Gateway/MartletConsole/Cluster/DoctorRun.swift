@@ -141,6 +141,7 @@ actor DoctorRun {
             "status": report["status"] ?? .null, "headline": .string(headline),
             "total": .integer(all.count), "findings": .array(findings),
             "notChecked": .array(Array((report["notChecked"]?.array ?? []).prefix(maxFindings))),
+            "notes": .array(report["notes"]?.array ?? []),
             "time": .integer(Int64(Date().timeIntervalSince1970 * 1000)),
         ]
     }
