@@ -115,6 +115,7 @@ package struct ClusterSpec: Sendable {
     static func isManaged(_ key: String) -> Bool {
         key.hasPrefix("martlet.link.")
             || key.hasPrefix("martlet.") && BrokerConfigs.dynamicOnly.contains(key)
+                && !balancerRequests.contains(key)
             || key == "martlet.remote.restore" || key == "martlet.remote.deleting"
             || [.pointStep, .scrub].contains(StatusKey(rawValue: key))
     }
@@ -124,8 +125,14 @@ package struct ClusterSpec: Sendable {
     static func isState(_ key: String) -> Bool {
         isManaged(key) || key.contains(".replication.throttled.") || key == "martlet.read.only"
             || key == "replica.alter.log.dirs.io.max.bytes.per.second"
-            || key == ConfigKey.martletTableRequest.name
+            || key == ConfigKey.martletTableRequest.name || balancerRequests.contains(key)
     }
+
+    /// The keys with which an operator pauses the balancer and removes brokers. A file may set
+    /// them, but pruning must not end a pause or a drain.
+    private static let balancerRequests = [
+        ConfigKey.martletBalancePaused.name, ConfigKey.martletBalanceRemoveBrokers.name,
+    ]
 }
 
 extension ClusterSpec.Owner: CustomStringConvertible {

@@ -139,7 +139,12 @@ private struct SpecReader {
             } else {
                 parts = [try value.text("'\(key)'")]
             }
-            var setting = try setting(parts.joined(separator: ","), line, of: "\(owner) \(key)")
+            var text = parts.joined(separator: ",")
+            // Helm and other readers of YAML 1.1 rewrite an unquoted `on` or `off` as a boolean.
+            if key == ConfigKey.martletBalance.name, let isOn = Bool(text) {
+                text = isOn ? "on" : "off"
+            }
+            var setting = try setting(text, line, of: "\(owner) \(key)")
             if owner.definition(key)?.isSensitive == true { setting.isSecret = true }
             resource.configs[key] = setting
         }

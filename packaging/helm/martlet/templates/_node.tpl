@@ -52,6 +52,10 @@
 {{- if or (hasKey $fixed $key) (has $key $derived) }}
 {{- fail (printf "The chart sets %s itself. Remove it from config." $key) }}
 {{- end }}
+{{- /* Helm reads an unquoted on or off as a boolean. */}}
+{{- if and (eq $key "martlet.balance") (kindIs "bool" $value) }}
+{{- $value = ternary "on" "off" $value }}
+{{- end }}
 {{- $_ := set $defaults $key $value }}
 {{- end }}
 {{- include "martlet.properties" (merge $defaults $fixed) | trim }}
