@@ -70,7 +70,7 @@ export function balancer(page) {
     const rest = h('p', { class: 'hint', hidden: true });
     const element = h(
         'section',
-        { 'aria-label': 'Balancer', hidden: true },
+        { class: 'balancer', 'aria-label': 'Balancer', hidden: true },
         h('div', { class: 'tools' }, h('h2', null, 'Balancer'), toggle),
         body,
         table,
@@ -198,13 +198,13 @@ function progress(status) {
 
 /** @param {Row[]} rows */
 function moveTable(rows) {
-    const titles = [['Partition'], ['From'], ['To'], ['Purpose', 'wide rank2'], ['Copied']];
+    const titles = [['Partition'], ['From', 'rank2'], ['To'], ['Purpose', 'wide rank2'], ['Copied']];
     const line = (/** @type {Row} */ row) =>
         h(
             'tr',
             null,
             h('th', { scope: 'row' }, partitionLink(row)),
-            h('td', null, row.from.join(', ')),
+            h('td', { class: 'rank2' }, row.from.join(', ')),
             h('td', null, row.to.join(', ')),
             h('td', { class: 'wide rank2' }, row.purpose),
             h(

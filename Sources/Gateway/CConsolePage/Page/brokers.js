@@ -34,7 +34,7 @@ export async function brokers(page) {
                         `${row.topic} ${row.partition}`,
                     ),
             },
-            { title: 'Adding', cell: (row) => row.adding.join(', ') || unknown },
+            { title: 'Adding', rank: 2, cell: (row) => row.adding.join(', ') || unknown },
             { title: 'Removing', rank: 2, cell: (row) => row.removing.join(', ') || unknown },
             {
                 title: 'Copied',
@@ -204,7 +204,7 @@ function disk(row) {
                 'aria-label': `Disk usage of ${row.path}`,
             }),
         row.total !== null && ` ${bytes(row.usable)} free `,
-        h('code', { class: 'rank2' }, row.path),
+        h('code', { class: 'rank2', title: row.path }, row.path),
         row.isCordoned && h('span', { class: 'badge warn' }, 'cordoned'),
     );
 }
