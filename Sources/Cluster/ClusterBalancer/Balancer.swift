@@ -106,7 +106,8 @@ struct Balancer {
         basis = moment.basis
         // The last moves of the accepted plan are still in progress.
         if stage == .accepted, self.queue.isEmpty, proposal.goal == nil { return }
-        let (settings, now) = (moment.settings, moment.now)
+        let settings = moment.settings
+        let now = moment.now
         var due = now
         if proposal.goal == .placement {
             due = placement.recordImbalance(of: [], settings, now: now)

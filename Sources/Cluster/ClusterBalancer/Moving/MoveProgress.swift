@@ -73,7 +73,7 @@ struct MoveProgress {
             let part = Double(throttle(settings)) / Double(max(1, copies.busiest(for: move, image)))
             let writes = Double(tracked[move.partition]?.sample?.writeRate ?? 0)
             let rate = max(1, part + writes * Self.writeHeadroom)
-            // A rate that is too low by less than the tolerance could still starve a busy partition.
+            // The tolerance is below the headroom, so a kept rate still exceeds the writes.
             let difference = abs(rate - Double(move.bytesPerSecond))
             guard difference > (part + writes) * Self.rateTolerance else { return move }
             var move = move
