@@ -17,6 +17,8 @@ struct ClusterWatch: Sendable {
     let startMs: Int64
     private var brokers: [Int32: Broker] = [:]
     private var interventions: Int64?
+    /// Whether there is a previous image, which may have had no broker.
+    private var hasObserved: Bool { interventions != nil }
     /// Increases whenever a broker joins, leaves, restarts or is cordoned.
     private(set) var changeCount = 0
     /// When a broker was last seen to have joined, restarted or returned.
@@ -42,7 +44,7 @@ struct ClusterWatch: Sendable {
                 epoch: broker.epoch, takesReplicas: broker.hasUncordonedDirs,
                 offlineSince: broker.isActive ? nil : offlineSince)
             let hasReturned = broker.isActive && old?.offlineSince != nil
-            if !brokers.isEmpty, !isSame || hasReturned { lastRestart = now }
+            if hasObserved, !isSame || hasReturned { lastRestart = now }
         }
         // An unregistered broker may still have replicas.
         for (id, old) in brokers where next[id] == nil {
