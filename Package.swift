@@ -404,13 +404,14 @@ let swiftTargets: [Target] = [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "ClusterPeers",
             "HeapModule", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
             "KafkaReplication", "KafkaWire", "LogStorage", "MetadataQuorum", "NodeStatus",
-            "PartitionCells", "RemoteLog", "StreamsCore", "TieredStorage",
+            "PartitionCells", "Rebalancing", "RemoteLog", "StreamsCore", "TieredStorage",
         ]),
     core(
         "Simulation/FuzzTargets",
         [
-            "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore", "ClusterController",
-            "ClusterFile", "ClusterPeers", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
+            "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore", "ClusterBalancer",
+            "ClusterController", "ClusterFile", "ClusterPeers", "ConnectCore", "ConnectWorkerCore",
+            "ConsoleCore",
             "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol",
             "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MartletParquet", "MessagingWire", "MetadataQuorum", "MySQLCore",

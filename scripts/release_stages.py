@@ -165,6 +165,7 @@ STAGES = [
     *seeds("tiers-damage", "--tiers --damage", 10_000, 5_000),
     *seeds("backups", "--backups", 10_000, 5_000),
     *seeds("links", "--links", 20_000, 5_000),
+    *seeds("balance", "--balance", 2_000, 2_000),
     Stage(
         "seeds/tables", "TABLE_SEEDS=1000 make test-swift FILTER=TableWriterCoreTests.SimulationTests", ("build-tests",)
     ),

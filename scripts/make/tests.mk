@@ -194,6 +194,7 @@ simulate-seeds: build-tests
 	$(call seeds,48,--healing)
 	$(call seeds,20,--mixed)
 	$(call seeds,30,--links)
+	$(call seeds,20,--balance)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 # A build beside them makes the link `release` anew.

@@ -24,6 +24,8 @@ public struct Simulation {
         public var damageCounts: DamageCounts
         /// The cases of links that occurred.
         public var linkCounts: LinkCounts
+        /// The episodes and the moves of a `balance` simulation.
+        public var balanceCounts: BalanceCounts
         /// Lines that describe the tiered partitions at the first violation.
         public var details: [String]
         /// How often each instrumented rare code path was taken; empty in builds that do not count
@@ -96,7 +98,8 @@ public struct Simulation {
             events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
             tierCounts: world.tierCounts,
             damageCounts: world.damageChecker?.counts ?? world.healingChecker?.counts ?? .init(),
-            linkCounts: world.linkCounts, details: world.details)
+            linkCounts: world.linkCounts, balanceCounts: world.balanceCounts, details: world.details
+        )
     }
 
     private static func runScenarios(

@@ -24,6 +24,7 @@ import Foundation
 ///     simulate --mixed …                combine damage, absences and slow disks with compaction
 ///     simulate --backups …              destroy all disks, restore, and let applications continue
 ///     simulate --links …                copy a cluster through a link, promote it, and reverse
+///     simulate --balance …              let the balancer replace, fill and drain brokers
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -67,6 +68,7 @@ import Foundation
         if let tiers = total.tierCounts.summary { printLine("tiered storage: \(tiers)") }
         if let damage = total.damageCounts.summary { printLine(damage) }
         if let links = total.linkCounts.summary { printLine(links) }
+        if let balance = total.balanceCounts.summary { printLine(balance) }
         if let lack = total.lack(of: way.shape) {
             printLine("NOT ENOUGH: \(lack)")
             return 1
@@ -170,6 +172,7 @@ private struct Totals {
     var tierCounts = TierCounts()
     var damageCounts = DamageCounts()
     var linkCounts = LinkCounts()
+    var balanceCounts = BalanceCounts()
 
     mutating func add(_ outcome: Simulation.Outcome) {
         seeds += 1
@@ -190,6 +193,7 @@ private struct Totals {
         tierCounts.add(outcome.tierCounts)
         damageCounts.add(outcome.damageCounts)
         linkCounts.add(outcome.linkCounts)
+        balanceCounts.add(outcome.balanceCounts)
     }
 
     /// Returns an error message if too many `--short` runs had too few operations or faults. One

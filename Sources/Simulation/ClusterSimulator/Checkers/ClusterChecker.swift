@@ -195,6 +195,11 @@ final class ClusterChecker {
             "\(key): the log on node \(node) starts at \(start), but no client deleted records")
     }
 
+    /// Returns a node's replica; `nil` unless its process has one.
+    func replica(of key: PartitionKey, on node: Int32) -> PartitionCell? {
+        image.topics[key.topic].flatMap { replica(node, $0, key.partition) }
+    }
+
     private func replica(
         _ node: Int32, _ topic: TopicImage, _ partition: Int32
     ) -> PartitionCell? {
@@ -226,7 +231,8 @@ final class ClusterChecker {
     /// Why the cluster has not recovered; `nil` once it has.
     var obstacle: String? {
         guard world.nodes.count > 1 else { return nil }
-        for node in world.nodes where !world.isDamaged(node.id) {
+        for node in world.nodes
+        where !world.isDamaged(node.id) && !world.absentNodes.contains(node.id) {
             guard let process = node.process else { return "\(node.name) is down" }
             // The metadata may still show the registration of its previous process.
             if world.options.topology.brokers.contains(node.id), !process.serves {
@@ -238,7 +244,7 @@ final class ClusterChecker {
                     + "\(newest.offset)"
             }
         }
-        for id in world.options.topology.brokers
+        for id in world.presentBrokers
         where newest.image.brokers[id]?.isActive != true && !world.isDamaged(id) {
             return "broker \(id) is fenced or not registered"
         }

@@ -38,7 +38,7 @@ final class SimulatedClient {
     /// The time after which a request without a response closes its connection, in ns.
     private var requestTimeout: Int64 {
         let isBrief =
-            world.store != nil || [.healing, .links].contains(world.options.shape)
+            world.store != nil || [.healing, .links, .balance].contains(world.options.shape)
             || world.options.hasDamage
         return (isBrief ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
     }
@@ -90,7 +90,7 @@ final class SimulatedClient {
     // MARK: Routes
 
     private func route(_ destination: Destination, _ then: @escaping (Int32?) -> Void) {
-        if case .anyone = destination { return then(world.pick(world.options.topology.brokers)) }
+        if case .anyone = destination { return then(world.pick(world.presentBrokers)) }
         if case .node(let id) = destination { return then(id) }
         // Use the cached leader or coordinator only if no lookup is pending, so that this request
         // does not overtake those that wait for it.
@@ -150,7 +150,7 @@ final class SimulatedClient {
     private func sendRequest<Request: KafkaRequest>(
         _ request: Request, version: Int16, _ done: @escaping (Request.Response?) -> Void
     ) {
-        guard let node = world.pick(world.options.topology.brokers) else { return done(nil) }
+        guard let node = world.pick(world.presentBrokers) else { return done(nil) }
         send(request, version, to: node) { done($0?.message) }
     }
 

@@ -41,6 +41,7 @@ final class Scenarios: Scenario {
         }
         if let checker = world.healingChecker { all.append(HealingScenario(world, checker)) }
         if let plan = world.options.mixed { all.append(MixedScenario(world, plan)) }
+        if let plan = world.options.balance { all.append(BalanceScenario(world, plan)) }
         self.all = all
         coordinatorLogs = world.options.cleaning.map { CoordinatorLogs(world, $0) }
     }

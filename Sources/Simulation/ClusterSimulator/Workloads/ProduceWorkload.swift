@@ -21,8 +21,10 @@ final class ProduceWorkload {
     private let number: UInt16
     private let topic: String
     /// The number of batches to create, and the number created so far.
-    private let target: Int
+    private var target: Int
     private var made = 0
+    /// The number of first batches that are created without a pause.
+    private let burst: Int
     /// The earliest time at which the next batch may be created.
     private var nextMake: Int64 = 0
     private var isPausing = false
@@ -42,11 +44,12 @@ final class ProduceWorkload {
     private static let maxInFlight = 5
     private static let maxWaiting = 20
 
-    init(_ world: SimulatedWorld, number: UInt16, topic: String, batches: Int) {
+    init(_ world: SimulatedWorld, number: UInt16, topic: String, batches: Int, burst: Int = 0) {
         self.world = world
         self.number = number
         self.topic = topic
         self.target = batches
+        self.burst = burst
         client = SimulatedClient(world, "producer-\(number)")
     }
 
@@ -83,6 +86,9 @@ final class ProduceWorkload {
         }
     }
 
+    /// Creates no further batch.
+    func finish() { target = made }
+
     private func again(_ action: @escaping () -> Void) {
         world.scheduler.after(world.draw(20...400) * 1_000_000, action)
     }
@@ -95,7 +101,7 @@ final class ProduceWorkload {
             } else if made < target, queues.values.reduce(0, { $0 + $1.count }) < Self.maxWaiting {
                 guard world.scheduler.now >= nextMake else { return pause() }
                 make()
-                nextMake = world.scheduler.now + world.pause(of: target)
+                if made >= burst { nextMake = world.scheduler.now + world.pause(of: target) }
             } else {
                 return
             }

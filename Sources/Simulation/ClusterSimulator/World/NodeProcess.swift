@@ -106,6 +106,7 @@ final class NodeProcess {
         if settings.cleaning != nil {
             for (key, value) in CleaningPlan.nodeConfigs { options.staticConfigs[key] = value }
         }
+        options.rack = settings.balance?.rack(of: id)
         options.snapshotBytes = settings.snapshotBytes
         options.isBroker = topology.brokers.contains(id)
         options.isController = topology.controllers.contains(id)

@@ -89,6 +89,9 @@ final class SimulatedNetwork {
 
     // MARK: Faults
 
+    /// Whether a block, a rule or an extra delay is in effect.
+    var isImpaired: Bool { !blocks.isEmpty || !rules.isEmpty || !clogs.isEmpty }
+
     /// Sets or removes the rule of a route. Connections in the opposite direction are unaffected.
     func setRule(_ rule: Rule?, from: Int32, to: Int32, port: UInt16) {
         let route = SimulatedConnection.Route(from: from, to: to, port: port)

@@ -87,7 +87,7 @@ final class SimulatedNode {
 
     /// Starts a process. A failure to start from undamaged log directories is a violation.
     func start() {
-        guard process == nil else { return }
+        guard process == nil, !world.absentNodes.contains(id) else { return }
         generation += 1
         disk.setTime(now.wallMs)
         disk.fail(nil)

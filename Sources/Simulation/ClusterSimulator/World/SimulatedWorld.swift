@@ -49,9 +49,13 @@ final class SimulatedWorld {
     var source: SimulatedWorld?
     /// The networks of other clusters to which the nodes have connected.
     var remoteNetworks: [SimulatedNetwork] = []
-    /// The nodes whose files a `links` simulation has damaged.
+    /// The nodes whose files a `links` or `balance` simulation has damaged.
     var damagedNodes: Set<Int32> = []
     var linkCounts = LinkCounts()
+    var balanceCounts = BalanceCounts()
+    /// The nodes that do not start, even when the world heals: they have not joined yet, are held
+    /// down, or are gone for good.
+    var absentNodes: Set<Int32> = []
     /// The number of times that faults have resumed.
     private var faultPeriod = 0
 
@@ -71,6 +75,7 @@ final class SimulatedWorld {
         }
         damageChecker = options.damage.map { DamageChecker(self, $0) }
         healingChecker = options.healing.map { HealingChecker(self, $0) }
+        absentNodes = Set(options.balance?.joiners ?? [])
         nodes = options.topology.nodes.map { id in
             SimulatedNode(self, id: id, monotonicOffset: draw(1...1_000_000_000_000))
         }
@@ -101,6 +106,12 @@ final class SimulatedWorld {
     /// Returns the node with this id, or `nil` if there is none.
     func node(_ id: Int32) -> SimulatedNode? {
         id >= 1 && Int(id) <= nodes.count ? nodes[Int(id) - 1] : nil
+    }
+
+    /// The brokers that are not among `absentNodes`.
+    var presentBrokers: [Int32] {
+        let brokers = options.topology.brokers
+        return absentNodes.isEmpty ? brokers : brokers.filter { !absentNodes.contains($0) }
     }
 
     func draw(_ range: ClosedRange<Int64>) -> Int64 { Int64.random(in: range, using: &random) }

@@ -25,6 +25,8 @@ public enum SimulatedShape: String, Sendable {
     /// Three brokers with transactions and expiring tombstones, and with damage, long absences and
     /// slow disks.
     case mixed
+    /// Four to eight brokers that join, fail and leave, while the balancer moves their replicas.
+    case balance
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
@@ -42,6 +44,7 @@ public enum SimulatedShape: String, Sendable {
         case "share": self = .shares
         case "tier": self = .tiers
         case "link": self = .links
+        case "balancer": self = .balance
         case _ where bug.healingFault != nil: self = .healing
         case _ where bug.mixedFault != nil: self = .mixed
         default: return nil
@@ -132,6 +135,8 @@ public struct SimulationOptions: Sendable {
     var links: LinkPlan?
     /// The faults of a `mixed` simulation.
     var mixed: MixedPlan?
+    /// The cluster and the episodes of a `balance` simulation.
+    var balance: BalancePlan?
     /// The controller's session timeout for brokers, in ms; `nil` for the default.
     var brokerSessionMs: Int64?
     /// Node settings by Kafka's keys.
@@ -193,6 +198,8 @@ public struct SimulationOptions: Sendable {
         if shape == .healing { healing = HealingPlan(seed: seed) }
         if shape == .mixed { mixed = MixedPlan(seed: seed) }
         topology = damage?.topology ?? healing?.topology ?? mixed?.topology ?? topology
+        if shape == .balance { balance = BalancePlan(seed: seed) }
+        topology = balance?.topology ?? topology
         if topology.nodes.count > 1 { drawCluster(&random) }
         if shape == .short { lighten() }
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
@@ -204,6 +211,7 @@ public struct SimulationOptions: Sendable {
         if let damage { addDamageWorkloads(damage) }
         if let healing { addHealingWorkload(healing) }
         if let mixed { addMixedWorkloads(mixed) }
+        if let balance { addBalanceWorkloads(balance) }
         if shape == .backups { addBackupWorkloads() }
         if shape == .links { addLinkWorkloads() }
         if damage == nil, [.any, .alone, .short].contains(shape) { addGeneralPlans() }
@@ -227,7 +235,7 @@ public struct SimulationOptions: Sendable {
     private var topologies: [Topology]? {
         let apart = Topology.apart(controllers: 1, brokers: 3)
         return switch shape {
-        case .any, .alone, .healing, .mixed: nil
+        case .any, .alone, .healing, .mixed, .balance: nil
         case .short:
             [.combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3), apart]
         // Selects the faults of a cluster. `LinkPlan` has the actual topologies.
@@ -348,7 +356,7 @@ public struct SimulationOptions: Sendable {
 
     private var planSummaries: [String?] {
         [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary, healing?.summary]
-            + [backups?.summary, links?.summary, mixed?.summary]
+            + [backups?.summary, links?.summary, mixed?.summary, balance?.summary]
     }
 
     private var faultSummary: String {
