@@ -239,6 +239,7 @@ import Testing
         replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
         + TierChecksTests.plants + GaugeChecksTests.plants + LinkChecksTests.plants
         + TableChecksTests.plants + ConnectChecksTests.plants + CapacityChecksTests.plants
+        + BalancerChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

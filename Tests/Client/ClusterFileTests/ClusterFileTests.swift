@@ -42,6 +42,26 @@ private func fault(_ yaml: String) -> String {
     }
 
     @Test(arguments: [
+        ("on", "on"), ("off", "off"), ("advise", "advise"), ("true", "on"), ("false", "off"),
+    ])
+    func theBalancersModeReadsBack(written: String, mode: String) throws {
+        let read = try spec("brokers: [{id: default, configs: {martlet.balance: \(written)}}]")
+        #expect(read.resources[0].configs["martlet.balance"]?.value == mode)
+        #expect(read.yaml.contains(mode == "advise" ? ": advise\n" : ": \"\(mode)\"\n"))
+        #expect(try spec(read.yaml).resources[0].configs["martlet.balance"]?.value == mode)
+    }
+
+    @Test func aPauseAndMarksCanBeSetButAreNotExported() throws {
+        let configs = "martlet.balance.paused: true, martlet.balance.remove.brokers: [3, 4]"
+        let read = try spec("brokers: [{id: default, configs: {\(configs)}}]")
+        #expect(read.resources[0].configs["martlet.balance.remove.brokers"]?.value == "3,4")
+        #expect(!read.yaml.contains("martlet.balance"))
+        #expect(
+            fault("brokers: [{id: default, configs: {martlet.balance.state: a}}]")
+                .contains("Martlet manages"))
+    }
+
+    @Test(arguments: [
         ("", "1: The file is empty"), ("topics: []\ntopic: []", "2: The file has the unknown key"),
         ("users: []\ntopics:", "2: 'topics' must be a list"),
         ("topics: []\n---\nacls: []", "3: A second YAML document"),

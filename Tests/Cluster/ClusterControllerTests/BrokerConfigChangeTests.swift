@@ -66,7 +66,13 @@ import Testing
         ("martlet.internal.topics", "t:growing ", "t:growing"),
         ("martlet.disk.min.free.bytes", "10 ", "10"), ("martlet.scrub.request", "a:t ", "a:t"),
         ("martlet.scrub.bytes.per.second", "2048 ", "2048"),
-        ("martlet.scrub.interval.ms", "10 ", "10"),
+        ("martlet.scrub.interval.ms", "10 ", "10"), ("martlet.balance", " advise", "advise"),
+        ("martlet.balance.bytes.per.second", "2048 ", "2048"),
+        ("martlet.balance.disk.percent", "50 ", "50"), ("martlet.balance.max.moves", "5 ", "5"),
+        ("martlet.balance.interval.ms", "500 ", "500"), ("martlet.balance.leader.rack", "a ", "a"),
+        ("martlet.balance.paused", "TRUE ", "true"),
+        ("martlet.balance.remove.brokers", "8 , 9", "8,9"),
+        ("martlet.balance.replace.after.ms", "1000 ", "1000"),
         ("martlet.tombstone.grace.ms", "2000 ", "2000"),
         ("martlet.replica.slow.ms", "10 ", "10"), ("martlet.acls.max", "10 ", "10"),
         ("martlet.client.ids.max", "10 ", "10"), ("martlet.groups.max", "10 ", "10"),
@@ -103,8 +109,8 @@ import Testing
             var cluster = try TestCluster()
             // With eligible leader replicas, `min.insync.replicas` is cluster-wide; cordons are per
             // broker.
-            let resource: ConfigResource =
-                key == "min.insync.replicas" ? .allBrokers : .broker(1)
+            let isClusterWide = key == "min.insync.replicas" || key.hasPrefix("martlet.balance")
+            let resource: ConfigResource = isClusterWide ? .allBrokers : .broker(1)
             let result = try set(&cluster, resource, [key: text])
             expectError(result.errorCode, result.errorMessage, is: .none)
             #expect(
@@ -135,6 +141,7 @@ import Testing
             let message = try #require(result.errorMessage)
             let saysWhy = [
                 "restart it: [\(key)]",
+                "\(key) is maintained by the controller and cannot be altered.",
                 "\(key) cannot be altered this way. Use martlet link.",
                 "only per-listener using the listener prefix: [\(key)]",
             ].contains { message.hasSuffix($0) }

@@ -5,6 +5,7 @@ import Testing
 @Suite struct DefinitionTests {
     @Test func ownKeysHaveThePrefix() {
         #expect(BrokerConfigs.remoteStore.allSatisfy { $0.name.hasPrefix("martlet.remote.") })
+        #expect(BrokerConfigs.balancer.allSatisfy { $0.name.hasPrefix("martlet.balance") })
         let martlet = Set(BrokerConfigs.martlet.map(\.name))
         #expect(
             martlet == [
@@ -28,7 +29,7 @@ import Testing
         #expect(TopicConfigs.all.filter { !$0.isInternal }.count == 36)
         let own =
             (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.remoteStore).count
-            + BrokerConfigs.limits.count
+            + BrokerConfigs.limits.count + BrokerConfigs.balancer.count
         #expect(BrokerConfigs.all.count == 381 + own + TableConfigs.node.count)
         #expect(GroupConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 27)
     }

@@ -14,6 +14,8 @@ import Testing
         "martlet.remote.recovery.point": [[.describeConfigs]],
         "martlet.scrub.status": [[.describeConfigs]],
         "martlet.link.status": [[.describeConfigs], [.clusterAction]],
+        "martlet.balance.status": [[.describeConfigs]],
+        "martlet.balance.load": [[.clusterAction]],
         "martlet.link.dry-run": [[.alterConfigs, .alter]],
         "martlet.remote.backup": [[.alter]],
         "martlet.remote.recovery.step": [[.clusterAction]],

@@ -29,7 +29,7 @@ enum ConfigurationTables {
         (
             "martlet",
             (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.limits
-                + TableConfigs.node)
+                + BrokerConfigs.balancer + TableConfigs.node)
                 .sorted { $0.name < $1.name }
         ),
         ("node", BrokerConfigs.node),
