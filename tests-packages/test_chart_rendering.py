@@ -101,6 +101,13 @@ def test_large_numbers_are_exact():
     assert yaml.safe_load(objects["ConfigMap", "martlet-provision"]["data"]["cluster.yaml"]) == {"topics": topics}
 
 
+@pytest.mark.parametrize("written, mode", [("on", "on"), ('"on"', "on"), ("off", "off"), ("advise", "advise")])
+def test_balancer_mode_needs_no_quotes(tmp_path, written, mode):
+    (tmp_path / "values.yaml").write_text(f"config:\n  martlet.balance: {written}\n")
+    objects = render({}, f"--values={tmp_path}/values.yaml")
+    assert f"martlet.balance={mode}" in objects["ConfigMap", "martlet-broker"]["data"]["server.properties"].splitlines()
+
+
 def test_aliases_do_not_select_each_other(tmp_path):
     (tmp_path / "charts").mkdir()
     shutil.copy(packaged_chart(), tmp_path / "charts")

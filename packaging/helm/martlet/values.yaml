@@ -23,6 +23,7 @@ clusterId: ""
 # Keys of server.properties for all nodes. A change restarts them one by one.
 # With three brokers or more, topics have three replicas and min.insync.replicas=2 by default.
 config: {}
+#  martlet.balance: "on"  # Recommended: fills new brokers, and drains those that an upgrade removes.
 #  log.retention.hours: 24
 #  martlet.table.warehouse: s3://bucket/tables
 
@@ -36,10 +37,13 @@ restartGuard:
   waitSeconds: 86400
 
 # Pods that start without their node, for offline commands, such as [broker-1] or [controller-0].
+# A held broker is offline, so the balancer replaces it after 30 minutes unless you pause the balancer.
 maintenance: []
 
 brokers:
-  # Broker N is the pod NAME-broker-N. An upgrade that would remove one with replicas fails.
+  # Broker N is the pod NAME-broker-N. With martlet.balance=on, changing this number is the whole
+  # procedure: an upgrade that lowers it waits for the drain, so give Helm a long --timeout. Otherwise,
+  # an upgrade that would remove a broker with replicas fails.
   replicas: 3
   storage:
     # Neither can change through Helm. To grow a volume, edit its claim.

@@ -52,13 +52,15 @@
 {{- if or (hasKey $fixed $key) (has $key $derived) }}
 {{- fail (printf "The chart sets %s itself. Remove it from config." $key) }}
 {{- end }}
-{{- /* Helm reads an unquoted on or off as a boolean. */}}
-{{- if and (eq $key "martlet.balance") (kindIs "bool" $value) }}
-{{- $value = ternary "on" "off" $value }}
-{{- end }}
-{{- $_ := set $defaults $key $value }}
+{{- $_ := set $defaults $key (ternary (include "martlet.balance" $) $value (eq $key "martlet.balance")) }}
 {{- end }}
 {{- include "martlet.properties" (merge $defaults $fixed) | trim }}
+{{- end }}
+
+{{/* The value of martlet.balance in `config`, if any. YAML reads an unquoted `on` or `off` as a boolean. */}}
+{{- define "martlet.balance" -}}
+{{- $value := get .Values.config "martlet.balance" }}
+{{- if kindIs "bool" $value }}{{ ternary "on" "off" $value }}{{ else }}{{ $value }}{{ end }}
 {{- end }}
 
 {{/* The fields that a node adds to "martlet.pod". Takes (list $ POOL CLUSTER-ID). */}}

@@ -1,5 +1,6 @@
 {{- $env := list
   (dict "name" "BROKERS" "value" (toString .Values.brokers.replicas))
+  (dict "name" "BALANCE" "value" (include "martlet.balance" .))
   (dict "name" "BROKER_DOMAIN" "value" (printf "%s-broker.%s" (include "martlet.name" .) (include "martlet.domain" .))) }}
 {{- $job := dict "root" . "values" .Values.jobs "extra" (dict "restartPolicy" "Never" "container" (dict "env" $env)) }}
 {{- $cluster := deepCopy .Values.provisioning.cluster }}
@@ -28,7 +29,7 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    {{- include "martlet.pod" (merge (dict "component" "check-scale-down" "scripts" (list "check-scale-down")
+    {{- include "martlet.pod" (merge (dict "component" "check-scale-down" "scripts" (list "marks" "drain" "check-scale-down")
       "passwords" (list "node") "optional" true) $job) | nindent 4 }}
 {{- $guard := include "martlet.restartGuard" . | fromJson }}
 {{- if $guard.enabled }}
@@ -73,7 +74,7 @@ spec:
   template:
     {{- $args := list }}
     {{- with .Values.provisioning.allowDataLoss }}{{ $args = list "--allow-data-loss" (join "," .) }}{{ end }}
-    {{- include "martlet.pod" (merge (dict "component" "provision" "scripts" (list "provision") "args" $args
+    {{- include "martlet.pod" (merge (dict "component" "provision" "scripts" (list "marks" "provision") "args" $args
       "passwords" (list "node" "admin") "config" (ternary "" (toYaml $cluster) (empty $cluster))) $job) | nindent 4 }}
 ---
 {{- $test := include "martlet.pod" (merge (dict "component" "test" "scripts" (list "test")
