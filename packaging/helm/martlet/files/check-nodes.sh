@@ -1,6 +1,18 @@
 #!/bin/bash
-# Fails an upgrade while a node is down or behind. It uses only port 9404, because the upgrade may
+# Fails an upgrade while a node is down or behind. It needs only port 9404, because the upgrade may
 # change the credentials.
+
+# Whether the balancer is on, and only the new replicas of moves are out of sync. Moves may take hours.
+only_moves_lag() {
+    local lagging
+    is_balancer_on && lagging=$(as_node topics --describe --under-replicated-partitions) || return
+    awk -F '\t' '{
+        split("", field)
+        for (n = 1; n <= NF; n++) if (split($n, pair, ": ") == 2) field[pair[1]] = pair[2]
+        exempt = "," field["Isr"] "," field["Adding Replicas"] ","
+        for (n = split(field["Replicas"], ids, ","); n; n--) if (!index(exempt, "," ids[n] ",")) exit 1
+    }' <<< "$lagging"
+}
 
 # obstacle DOMAIN: prints why the pods of a StatefulSet should not restart now, or nothing.
 obstacle() {
@@ -32,7 +44,7 @@ obstacle() {
         if ! metrics=$(http_get "http://$pod:9404/metrics" 2> /dev/null); then
             echo "${pod%%.*} does not return its metrics"
             return
-        elif grep -q '^kafka_server_replicamanager_underreplicatedpartitions [1-9]' <<< "$metrics"; then
+        elif grep -q '^kafka_server_replicamanager_underreplicatedpartitions [1-9]' <<< "$metrics" && ! only_moves_lag; then
             echo "${pod%%.*} leads partitions with replicas that are out of sync"
             return
         fi

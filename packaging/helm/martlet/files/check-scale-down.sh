@@ -16,8 +16,7 @@ fi
 unmark_kept_brokers || echo "Cannot remove the marks of an earlier scale-down. The hook after the upgrade will retry."
 
 surplus=$(surplus_brokers <<< "$topics")
-# The tool of an image without the balancer fails.
-if read_balancer && [[ $(balancer_field mode) == on ]]; then
+if is_balancer_on; then
     # An empty broker needs a mark too, or the balancer could fill it before it stops.
     registered=$(as_node cluster list-endpoints --include-fenced-brokers)
     leaving=$(union "$surplus" "$(awk -v count="$BROKERS" 'NR > 1 && $1 >= count { print $1 }' <<< "$registered")")

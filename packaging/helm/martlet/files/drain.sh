@@ -4,26 +4,6 @@
 POLL_SECONDS=3
 # The time beyond the balancer's interval after which its status reflects a change.
 STATUS_DELAY_SECONDS=15
-JSON_STRING='"(([^"\]|\\.)*)"'
-
-# Sets `balancer` to the balancer's status. The command's exit code is 1 if that has problems, too.
-read_balancer() {
-    balancer=$(as_node rebalance status --json 2> /tmp/balancer-error) || [[ $balancer == '{'* ]]
-}
-
-# Prints a string or number of the status, or nothing.
-balancer_field() {
-    if [[ $balancer =~ \"$1\":($JSON_STRING|([0-9]+)) ]]; then echo "${BASH_REMATCH[2]}${BASH_REMATCH[4]}"; fi
-}
-
-# Prints the status's problems, one on each line.
-balancer_problems() {
-    local rest=$balancer pattern="\"text\":$JSON_STRING(,\"topic\":$JSON_STRING)?(.*)"
-    while [[ $rest =~ $pattern ]]; do
-        echo "${BASH_REMATCH[1]}${BASH_REMATCH[4]:+ An example is the topic ${BASH_REMATCH[4]}.}"
-        rest=${BASH_REMATCH[6]}
-    done
-}
 
 # Prints the problems that keep replicas on the brokers from $BROKERS on.
 drain_problems() {

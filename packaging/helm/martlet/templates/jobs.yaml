@@ -29,7 +29,7 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    {{- include "martlet.pod" (merge (dict "component" "check-scale-down" "scripts" (list "marks" "drain" "check-scale-down")
+    {{- include "martlet.pod" (merge (dict "component" "check-scale-down" "scripts" (list "balancer" "marks" "drain" "check-scale-down")
       "passwords" (list "node") "optional" true) $job) | nindent 4 }}
 {{- $guard := include "martlet.restartGuard" . | fromJson }}
 {{- if $guard.enabled }}
@@ -56,7 +56,7 @@ spec:
   backoffLimit: 0
   template:
     {{- include "martlet.pod" (dict "root" . "values" .Values.jobs "component" "check-nodes"
-      "scripts" (list "pool" "check-nodes") "tlsKeys" (list "ca.crt") "optional" true
+      "scripts" (list "pool" "balancer" "check-nodes") "passwords" (list "node") "optional" true
       "extra" (dict "restartPolicy" "Never" "container" (dict "env" $checkEnv))) | nindent 4 }}
 {{- end }}
 ---
