@@ -126,7 +126,11 @@ package struct ClusterSpec: Sendable {
         isManaged(key) || key.contains(".replication.throttled.") || key == "martlet.read.only"
             || key == "replica.alter.log.dirs.io.max.bytes.per.second"
             || key == ConfigKey.martletTableRequest.name || balancerRequests.contains(key)
+            || key.hasPrefix(chartMarkPrefix)
     }
+
+    /// The prefix of the keys in which the Helm chart records the brokers that it is removing.
+    private static let chartMarkPrefix = "helm.marked.broker."
 
     /// The keys with which an operator pauses the balancer and removes brokers. A file may set
     /// them, but pruning must not end a pause or a drain.
