@@ -25,6 +25,8 @@ struct MoveProgress {
     private static let rateTolerance = 0.15
     /// A move counts as stalled after this time, or five intervals if that is longer.
     private static let minStallMs: Int64 = 30_000
+    /// A throttled replica may also wait until it has paid for this many bytes of earlier fetches.
+    private static let fetchBytes: Int64 = 2 << 20
 
     private var tracked: [BalancedPartition: Tracked] = [:]
     private var share = Self.firstShare
@@ -109,9 +111,12 @@ struct MoveProgress {
         let limitMs = max(Self.minStallMs, 5 * settings.intervalMs)
         func stalledBrokers(_ move: BalancerMove) -> [Int32] {
             let isr = image[move.partition]?.isr ?? []
+            let pauseMs = Self.fetchBytes * 1000 / max(1, move.bytesPerSecond)
             return move.added.filter { broker in
                 let since = tracked[move.partition]?.copies[broker]?.since ?? now
-                return !isr.contains(broker) && now - since >= limitMs
+                let allowedMs =
+                    image.brokers[broker]?.isActive == true ? limitMs + pauseMs : limitMs
+                return !isr.contains(broker) && now - since >= allowedMs
             }
         }
         let stalled = running.filter { !stalledBrokers($0).isEmpty }
