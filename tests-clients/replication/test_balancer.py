@@ -7,7 +7,8 @@ import pytest
 
 import balancing
 from balancing import TOPIC, SpreadLoad
-from martlet_server import wait_for
+from martlet_server import free_port, wait_for
+from prometheus import get
 from share_queues import martlet
 
 
@@ -72,3 +73,21 @@ def test_a_replacement_is_throttled_and_cancelled_when_the_broker_returns(new_cl
     cluster.healed(120)
     load.finish()
     balancing.compare_replicas(cluster)
+
+
+@pytest.mark.slow
+def test_a_partition_is_not_under_replicated_while_it_moves(new_cluster):
+    cluster = new_cluster(roles=["broker,controller", "broker"], **balancing.SETTINGS, min_insync_replicas=1)
+    port = free_port()
+    cluster.node(1).write_config({"martlet.admin.listener": f"127.0.0.1:{port}"})
+    cluster.start(120)
+    martlet(cluster, "topics", "--create", "--topic", TOPIC, "--replica-assignment", "1")
+    SpreadLoad(cluster, count=1, rate=0).preload(10_000)
+    balancing.configure(cluster, bytes_per_second=1024, remove_brokers=1)
+
+    def gauges():
+        lines = [line.split() for line in get(port, "/metrics")[2].splitlines()]
+        return {line[0].rsplit("_", 1)[1]: line[1] for line in lines if line[0].startswith("kafka_server_replicam")}
+
+    wait_for(lambda: gauges()["reassigningpartitions"] == "1", "a move", 120, 0.2)
+    assert gauges()["underreplicatedpartitions"] == "0"

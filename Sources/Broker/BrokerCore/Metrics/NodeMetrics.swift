@@ -55,7 +55,7 @@ public struct NodeMetrics: Sendable {
 
     /// Every metric with its samples.
     public func families() -> [MetricFamily] {
-        let rows = PartitionRows(view.topicsByName, on: view.settings.nodeID)
+        let rows = PartitionRows(view.topicsByName, on: view.settings.nodeID, in: view.image)
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
             + partitionFamilies(rows) + directoryFamilies() + stallFamilies()
             + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()

@@ -16,16 +16,22 @@ package struct PartitionRows {
     private let node: BrokerID
 
     /// - Parameter cells: the topics of `node`, ordered by name.
-    package init(_ cells: [TopicCells], on node: BrokerID) {
+    package init(_ cells: [TopicCells], on node: BrokerID, in image: MetadataImage) {
         self.node = node
         for topic in cells {
+            let reassigned = image.topics.leaders.reassigning > 0 ? image.topics[topic.id] : nil
             var traffic = topic.formerTraffic
             var logBytes = 0
             for cell in topic.partitions {
                 guard let cell else { continue }
-                let measures = cell.enter().measures(on: node)
+                var measures = cell.enter().measures(on: node)
                 traffic.add(cell.traffic)
                 cell.leave()
+                // As in Kafka, the replicas that a reassignment is adding do not count.
+                if measures.isLeader, let partition = reassigned?[cell.topicPartition.partition] {
+                    measures.replicaCount =
+                        partition.replicas.count - partition.addingReplicas.count
+                }
                 logBytes += measures.logBytes
                 replicas.append(measures)
                 names.append(cell.topicPartition)
