@@ -28,7 +28,7 @@ public struct FuzzTarget: Sendable {
             quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets, tableStatusTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,
-            icebergTargets, tableOffsetsTargets, rowTargets,
+            icebergTargets, tableOffsetsTargets, rowTargets, balancerTargets,
         ].flatMap { $0 }
     #endif
 

@@ -39,7 +39,7 @@ enum Seeds {
         }
         for name in [
             "cluster-backup", "remote-catalog", "tier-text", "link-text", "java-serialization",
-            "table-status", "comparison-text",
+            "table-status", "comparison-text", "balancer-text",
         ] {
             all[name] = try Corpus.inputs(of: name)
         }
