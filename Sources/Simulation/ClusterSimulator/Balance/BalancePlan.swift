@@ -38,6 +38,8 @@ struct BalancePlan: Sendable {
     let bytesPerSecond: Int64
     /// The time for which the converged cluster is watched, in ms.
     let steadyMs: Int64
+    /// `replica.fetch.max.bytes`. The throttle delays only a copy that needs several fetches.
+    let fetchBytes: Int
 
     static let topic = "log"
     static let replicationFactor = 3
@@ -74,6 +76,7 @@ struct BalancePlan: Sendable {
         maxMoves = drawn([1, 2, 3, 20])
         bytesPerSecond = drawn([2048, 8192, 65_536])
         steadyMs = intervalMs * (draws.chance(5) ? 120 : 16)
+        fetchBytes = drawn([256, 256, 256, 1 << 20])
     }
 
     /// The time after a broker's start or an operator's reassignment in which no move starts.
@@ -116,6 +119,7 @@ extension SimulationOptions {
             "min.insync.replicas": "2", "broker.session.timeout.ms": "\(BalancePlan.sessionMs)",
             "broker.heartbeat.interval.ms": "600", "replica.lag.time.max.ms": "5000",
             "log.segment.delete.delay.ms": "300", "martlet.balance": "on",
+            "replica.fetch.max.bytes": "\(plan.fetchBytes)",
             "martlet.balance.interval.ms": "\(plan.intervalMs)",
             "martlet.balance.replace.after.ms": "\(plan.replaceAfterMs)",
             "martlet.balance.max.moves": "\(plan.maxMoves)",

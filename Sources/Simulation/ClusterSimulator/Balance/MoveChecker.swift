@@ -151,7 +151,7 @@ final class MoveChecker {
     }
 
     /// Returns why the target is worse than the origin. A rack whose brokers are all marked or
-    /// offline may be given up by a drain.
+    /// offline does not count.
     private func flaw(of move: Move, marked: Set<Int32>) -> String? {
         guard move.to.count == move.from.count else { return "that changes the replication factor" }
         let usable = holds.activeSince.filter { holds.isObserved($0.value) }.keys
