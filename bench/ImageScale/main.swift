@@ -10,8 +10,8 @@ import MetadataQuorum
 /// those records. With `--decisions` first, it times the balancer instead (`Decisions.swift`).
 
 /// The number of partitions per topic. Each has three replicas.
-var partitionsPerTopic: Int { 100 }
-var level: MetadataVersion { .latestProduction }
+let partitionsPerTopic = 100
+let level = MetadataVersion.latestProduction
 
 func directory(of broker: Int) -> KafkaUUID { KafkaUUID(high: 1, low: UInt64(broker) + 1000) }
 
