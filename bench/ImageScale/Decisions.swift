@@ -120,6 +120,8 @@ private func cluster(partitions: Int, brokers: Int, used: Int, marked: [Int]) th
 /// Prints a table with the longer of two rounds in each situation, from parsing the brokers' reports
 /// to the plan.
 func timeDecisions(partitions: Int, brokers: Int) throws {
+    // The racks have equal numbers of brokers.
+    let brokers = (brokers + 2) / 3 * 3
     print("| cluster | planned moves | decision, ms | longest step on the event loop, ms |")
     print("|---|--:|--:|--:|")
     for situation in Situation.allCases {
