@@ -184,3 +184,13 @@ extension Controller {
         )
     }
 }
+
+extension Controller {
+    /// Returns a placer without the brokers that are marked for removal, if the others suffice. A
+    /// mark must not prevent the creation of a topic, least of all an internal one.
+    func preferringStayingBrokers(_ placer: ReplicaPlacer, replicas: Int) -> ReplicaPlacer {
+        guard !image.brokersMarkedForRemoval.isEmpty else { return placer }
+        let staying = image.stayingBrokers
+        return staying.count { !$0.isFenced } >= replicas ? ReplicaPlacer(staying) : placer
+    }
+}

@@ -239,7 +239,8 @@ extension Controller {
         from first: Int32, count: Int, replicas: Int, _ placer: ReplicaPlacer,
         using generator: inout some RandomNumberGenerator
     ) throws(DecisionFailure) -> [PartitionImage] {
-        var placer = placer.randomized(using: &generator)
+        var placer = preferringStayingBrokers(placer, replicas: replicas).randomized(
+            using: &generator)
         let placed = try placer.place(partitions: count, replicas: replicas, using: &generator)
         var partitions: [PartitionImage] = []
         partitions.reserveCapacity(count)

@@ -52,7 +52,7 @@ extension Controller {
         guard found.partitions.contains(where: { $0.lists.replicas.count < maximum }) else {
             return []
         }
-        let brokers = image.usableBrokers
+        let brokers = image.stayingBrokers
         let factor = replicationFactor(of: topic, brokers: brokers.count)
         let short = found.partitions.filter {
             $0.replicas.count < factor && !$0.isReassigning && $0.leader != PartitionImage.noLeader

@@ -183,15 +183,18 @@ public struct ReplicaPlacer {
 }
 
 extension MetadataImage {
-    /// The brokers that can receive new replicas, sorted by id. They are not shutting down or
-    /// marked for removal, and have an uncordoned directory. A broker that has finished its
-    /// shutdown is fenced, and counts although its registration keeps `inControlledShutdown`.
+    /// The brokers that can receive new replicas, sorted by id. They are not shutting down and have
+    /// an uncordoned directory. A broker that has finished its shutdown is fenced, and counts
+    /// although its registration keeps `inControlledShutdown`.
     var usableBrokers: [UsableBroker] {
+        brokers.values.filter { ($0.isFenced || !$0.inControlledShutdown) && $0.hasUncordonedDirs }
+            .map { UsableBroker(id: $0.id, rack: $0.rack, isFenced: $0.isFenced) }
+    }
+
+    /// The usable brokers that are not marked for removal.
+    var stayingBrokers: [UsableBroker] {
         let marked = brokersMarkedForRemoval
-        return brokers.values.filter {
-            ($0.isFenced || !$0.inControlledShutdown) && $0.hasUncordonedDirs
-                && !marked.contains($0.id)
-        }.map { UsableBroker(id: $0.id, rack: $0.rack, isFenced: $0.isFenced) }
+        return usableBrokers.filter { !marked.contains($0.id) }
     }
 
     /// Returns the directory to record for a new replica on `broker`.
