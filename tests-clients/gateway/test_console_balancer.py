@@ -74,8 +74,8 @@ def test_a_slow_drain_is_shown_and_paused(browser, new_cluster, tmp_path):
         assert status()["runningCount"] == 0
         configure("martlet.balance.bytes.per.second=50000000")
         run("rebalance", "resume")
-        expect(section).to_contain_text("safe to stop: broker 3.")
-        assert "safe to stop: broker 3." in run("rebalance", "status")
+        expect(section).to_contain_text("and drained: broker 3.")
+        assert "and drained: broker 3." in run("rebalance", "status")
     finally:
         user.leave()
         gateway.stop()

@@ -56,7 +56,10 @@ package final class BalancerAgent {
             activeBrokers: image.brokers.activeCount, balancingBroker: image.balancingBroker,
             hasState: image.configs[.allBrokers][BalancerState.key.name] != nil,
             isReassigning: image.topics.leaders.reassigning > 0)
-        if exchange(&trigger, with: next) != next { wake(next.settings) }
+        let previous = exchange(&trigger, with: next)
+        // A status for other settings would mislead the operator who has just changed them.
+        if previous?.settings != next.settings { host.publish(nil) }
+        if previous != next { wake(next.settings) }
     }
 
     private func wake(_ settings: BalancerSettings) {
@@ -215,7 +218,7 @@ package final class BalancerAgent {
         guard let balancer, case .inRound(let isOutdated) = phase else {
             preconditionFailure("only the balancing broker ends a round, and only once")
         }
-        var status = balancer.status(moment, holders: holders)
+        var status = balancer.status(moment)
         if let rejection {
             status.problems.insert(
                 .init("The controller rejects the balancer's requests: \(rejection)"), at: 0)

@@ -3,10 +3,8 @@ import KafkaWire
 import NodeStatus
 
 extension Balancer {
-    /// Returns the status for tools.
-    ///
-    /// - Parameter holders: the brokers that had replicas at the last survey; `nil` before it.
-    func status(_ moment: Moment, holders: [Int32]?) -> BalancerStatus {
+    /// Returns the status for tools, without `drainedBrokers`.
+    func status(_ moment: Moment) -> BalancerStatus {
         let settings = moment.settings
         let running = moment.running
         let (activity, explanation) = activity(moment, running)
@@ -27,18 +25,14 @@ extension Balancer {
         status.bytesPerSecond =
             running.isEmpty && stage != .accepted
             ? settings.maxBytesPerSecond : progress.throttle(settings)
-        if !status.moves.isEmpty {
+        let stall = progress.stall(among: running, moment.image, settings, now: moment.now)
+        if !status.moves.isEmpty, stall == nil {
             let copying = work.seconds(at: status.bytesPerSecond, parallelMoves: settings.maxMoves)
             let steps = Int64((queue.count + running.count - 1) / settings.maxMoves + 1)
             status.secondsLeft = copying + (steps * settings.pollMs + 999) / 1000
         }
-        let stall = progress.stall(among: running, moment.image, settings, now: moment.now)
         status.problems = Array(
             (problems + [stall].compactMap(\.self)).prefix(BalancerStatus.maxProblems))
-        // An operator's reassignment may have brought replicas since the survey.
-        if let holders, stage != .unsurveyed, moment.image.topics.leaders.reassigning == 0 {
-            status.drainedBrokers = settings.marked.subtracting(holders).sorted()
-        }
         return status
     }
 
@@ -87,5 +81,19 @@ extension Balancer {
     /// Returns the purposes as one phrase.
     static func purposes(_ reasons: [MoveReason]) -> String {
         MoveReason.allCases.filter(reasons.contains).map(\.purpose).joined(separator: ", and to ")
+    }
+}
+
+extension MetadataImage {
+    /// The registered brokers that are marked for removal and have no replicas, in ascending order.
+    /// Operators stop brokers on this evidence, so it is never taken from an earlier survey. It
+    /// may visit every partition.
+    package var drainedBrokers: [Int32] {
+        var drained = brokersMarkedForRemoval.filter { brokers[$0] != nil }
+        guard !drained.isEmpty else { return [] }
+        for topic in topics.sorted where !drained.isEmpty {
+            for partition in topic.partitions { drained.subtract(partition.replicas) }
+        }
+        return drained.sorted()
     }
 }

@@ -94,7 +94,7 @@ extension ClusterSnapshot {
         snapshot.balance("on", .idle)
         #expect(checks == ["byte-skew"] && first?.command == snapshot.balancerCommand)
         snapshot.balance("on", .idle, marked: "4") { $0.drainedBrokers = [4] }
-        #expect(checks == [] && DoctorReport(snapshot).text.contains("safe to stop: broker 4."))
+        #expect(checks == [] && DoctorReport(snapshot).text.contains("and drained: broker 4."))
     }
 
     @Test mutating func leaderSkewIsLeftToTheBalancer() {

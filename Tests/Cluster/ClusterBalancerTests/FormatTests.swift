@@ -51,11 +51,11 @@ import Testing
     @Test func requestsCountAsSlowedOnlyWhileTheyAre() {
         var delays = ProduceDelays()
         delays.add(requests: 100, ms: 1000, duringMoves: true, now: 1000)
-        #expect(!delays.isSlowed(now: 1000))
+        #expect(delays.slowedMicros(now: 1000) == nil)
         delays.add(requests: 100, ms: 400, duringMoves: false, now: 10_000)
         delays.add(requests: 100, ms: 550, duringMoves: true, now: 11_000)
-        #expect(!delays.isSlowed(now: 11_000))
+        #expect(delays.slowedMicros(now: 11_000) == nil)
         delays.add(requests: 100, ms: 900, duringMoves: true, now: 12_000)
-        #expect(delays.isSlowed(now: 12_000) && !delays.isSlowed(now: 15_000))
+        #expect(delays.slowedMicros(now: 12_000) == 7250 && delays.slowedMicros(now: 15_000) == nil)
     }
 }

@@ -1,3 +1,5 @@
+import KafkaProtocol
+import KafkaWire
 import NodeStatus
 import Testing
 
@@ -50,10 +52,10 @@ import Testing
     @Test func markedBrokersAreDrainedAndGetNoNewPartitions() {
         let world = World(racks: flat, assignments: World.spread(15, over: 5))
         world.set(".remove.brokers", "1,5")
-        #expect(world.image.usableBrokers.map(\.id) == [2, 3, 4])
+        #expect(world.image.stayingBrokers.map(\.id) == [2, 3, 4])
         world.settle()
         #expect(world.assignments.allSatisfy { $0.sorted() == [2, 3, 4] })
-        #expect(world.status?.drainedBrokers == [1, 5] && world.status?.problems == [])
+        #expect(world.image.drainedBrokers == [1, 5] && world.status?.problems == [])
     }
 
     @Test func aDrainThatLacksBrokersIsReported() throws {
@@ -61,11 +63,50 @@ import Testing
         world.set(".remove.brokers", "3")
         world.settle()
         let status = try #require(world.status)
-        #expect(status.drainedBrokers.isEmpty && world.changeCount == 0)
+        #expect(world.image.drainedBrokers.isEmpty && world.changeCount == 0)
         #expect(
             status.problems.map { $0.text.hasPrefix("3 partitions cannot leave broker 3") } == [
                 true
             ])
+    }
+
+    @Test func aMarkIsAvoidedButNeverPreventsATopic() throws {
+        let world = World(racks: [nil, nil, nil], assignments: [], mode: "off")
+        world.set(".remove.brokers", "3,33")
+        func create(_ name: String, replicas: Int16) {
+            var generator = SplitMix64(seed: UInt64(replicas))
+            let request = CreateTopicsRequest(topics: [
+                .init(name: name, numPartitions: 6, replicationFactor: replicas)
+            ])
+            let context = DecisionContext(now: 0, requestVersion: 7)
+            world.apply(world.controller.createTopics(request, context: context, using: &generator))
+            #expect(world.image.topics[name] != nil)
+        }
+        create("two", replicas: 2)
+        #expect(world.image.drainedBrokers == [3])
+        create("three", replicas: 3)
+        #expect(world.image.drainedBrokers == [])
+    }
+
+    @Test func aRackIsGivenUpOnlyOnceItsMarkedBrokersAreOffline() {
+        let world = World(racks: ["a", "b", "c", "a"], assignments: [[1, 2, 3], [2, 3, 4]])
+        world.set(".remove.brokers", "3")
+        world.settle()
+        #expect(world.replicaCount(on: 3) == 2)
+        #expect(world.status?.problems.first?.text.contains("on fewer racks") == true)
+        world.kill(3)
+        world.settle()
+        #expect(world.image.drainedBrokers == [3])
+        world.start(5, rack: "c")
+        world.settle()
+        #expect(world.replicaCount(on: 5) == 2)
+    }
+
+    @Test func aDrainThatLacksSpaceNamesTheLimit() {
+        let world = World(racks: [nil, nil], assignments: [[1]], [".remove.brokers": "1"])
+        world.otherBytes[2] = World.diskBytes * 82 / 100
+        world.settle()
+        #expect(world.status?.problems.first?.text.contains("more than 80% full") == true)
     }
 
     @Test func replicasLeaveADiskThatFillsAndDoNotReturn() {
@@ -142,10 +183,15 @@ import Testing
         func total() -> Int64 { world.state?.moves.reduce(0) { $0 + $1.bytesPerSecond } ?? 0 }
         world.run { total() > 0 && world.status?.bytesPerSecond == rate }
         #expect((rate * 8 / 10...rate).contains(total()))
-        world.isSlowed = true
-        world.run(seconds: 6)
-        #expect(world.status?.bytesPerSecond == rate / 16 && total() <= rate / 13)
-        world.isSlowed = false
+        world.slowedMicros = { $0 > rate / 8 ? 9000 : nil }
+        world.run(seconds: 4)
+        for _ in 0..<20 {
+            world.run(seconds: 1)
+            #expect(total() <= rate / 5)
+        }
+        // A slowdown that the lowest throttle does not end has another cause.
+        world.slowedMicros = { _ in 9000 }
+        world.run { world.status?.bytesPerSecond == rate / 16 }
         world.run { world.status?.bytesPerSecond == rate }
         let estimate = try #require(world.status?.secondsLeft)
         let start = world.now

@@ -50,7 +50,7 @@ import Testing
         expectBlocked(world, "Too many brokers are offline (brokers 2, 3)")
         world.set(".remove.brokers", "2,3")
         world.settle()
-        #expect(world.status?.drainedBrokers == [2, 3])
+        #expect(world.image.drainedBrokers == [2, 3])
     }
 
     @Test func aRollingRestartMovesNothing() {
@@ -148,6 +148,17 @@ import Testing
         world.settle()
         #expect(world.changeCount == 0)
         #expect(world.status?.problems.first?.text.contains("from broker 2") == true)
+    }
+
+    @Test func aMoveWithoutALeaderIsReportedImmediately() {
+        let world = World(
+            racks: [nil, nil], assignments: [[2]],
+            [".remove.brokers": "2", ".bytes.per.second": "10000"])
+        world.run { world.status?.runningCount == 1 }
+        world.kill(2)
+        world.run(seconds: 2)
+        #expect(world.status?.problems.last?.text.contains("without a leader") == true)
+        #expect(world.status?.secondsLeft == nil)
     }
 
     @Test func aMoveThatCopiesNothingIsReported() {

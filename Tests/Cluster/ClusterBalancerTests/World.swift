@@ -84,7 +84,8 @@ final class World {
     var otherBytes: [Int32: Int64] = [:]
     var damaged: [Int32: Set<Int32>] = [:]
     var silent: Set<Int32> = []
-    var isSlowed = false
+    /// The brokers' `slowedMicros` at the current throttle.
+    var slowedMicros: (Int64) -> Int64? = { _ in nil }
 
     /// Starts brokers from 1 with these racks, and creates the topic `t`.
     init(
@@ -135,7 +136,7 @@ final class World {
 
     private func load(of broker: Int32) -> BrokerLoad {
         var load = BrokerLoad()
-        load.isSlowed = isSlowed
+        load.slowedMicros = slowedMicros(status?.bytesPerSecond ?? 0)
         load.directories = [
             .init(
                 id: Self.directory(of: broker), totalBytes: Self.diskBytes,

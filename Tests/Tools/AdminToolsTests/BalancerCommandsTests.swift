@@ -129,8 +129,9 @@ private final class BalancedCluster: Sendable {
             t-0 1,3 1,2 replace an offline broker 1.0 kB of 4.0 kB
             t-1 3 2 replace an offline broker planned, 2.0 kB
             2 moves not listed.
-            Marked for removal, drained, and safe to stop: broker 4.
-            Marked for removal, but not known to be drained: broker 3.
+            Marked for removal and drained: broker 4.
+            Marked for removal, but not drained or not registered: broker 3.
+            Before you stop a node that is also a controller, remove it from the quorum.
             """
         let lines: [String] = out.split(separator: "\n").map { line in
             line.split(whereSeparator: \.isWhitespace).joined(separator: " ")

@@ -50,12 +50,12 @@ final class BalancerBoard: @unchecked Sendable {
         lock.locked { delays.add(requests: requests, ms: ms, duringMoves: duringMoves, now: now) }
     }
 
-    /// See `ProduceDelays.isSlowed`.
-    func isSlowed(now: Int64) -> Bool { lock.locked { delays.isSlowed(now: now) } }
+    /// See `ProduceDelays.slowedMicros`.
+    func slowedMicros(now: Int64) -> Int64? { lock.locked { delays.slowedMicros(now: now) } }
 }
 
 extension BrokerView {
-    /// The balancer's status; `nil` unless this broker runs it.
+    /// The balancer's status without `drainedBrokers`; `nil` unless this broker runs it.
     package var balancerStatus: BalancerStatus? {
         guard image.balancingBroker == settings.nodeID.rawValue, !settings.isIsolated else {
             return nil
@@ -66,7 +66,7 @@ extension BrokerView {
     /// Returns this broker's report to the balancer. It blocks, because it measures the disks.
     func load(_ scope: BrokerLoad.Scope, nowMs: Int64) -> BrokerLoad {
         var load = BrokerLoad()
-        load.isSlowed = balancer?.board.isSlowed(now: nowMs) == true
+        load.slowedMicros = balancer?.board.slowedMicros(now: nowMs)
         for status in directories.statuses() where status.totalBytes > 0 {
             guard let id = directoryIDs[status.path] else { continue }
             load.directories.append(

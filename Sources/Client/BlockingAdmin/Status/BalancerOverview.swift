@@ -89,6 +89,10 @@ package struct BalancerOverview: Equatable, Sendable {
 }
 
 extension BalancerStatus {
+    /// The sentence that follows a list of drained brokers.
+    package static let voterAdvice =
+        "Before you stop a node that is also a controller, remove it from the quorum."
+
     /// The counts of the moves, and the bytes and the time left, as a clause; `nil` without moves.
     package var progress: String? {
         guard runningCount + plannedCount > 0 else { return nil }

@@ -79,7 +79,8 @@ extension ClusterSnapshot {
         }
         if !drained.isEmpty {
             notes.append(
-                "Marked for removal, drained, and safe to stop: \(Formatting.brokers(drained)).")
+                "Marked for removal and drained: \(Formatting.brokers(drained)). "
+                    + BalancerStatus.voterAdvice)
         }
         return notes
     }

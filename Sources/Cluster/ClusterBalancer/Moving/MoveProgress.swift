@@ -19,6 +19,8 @@ struct MoveProgress {
     private static let firstShare = 0.25
     private static let minShare = 1.0 / 16
     private static let growth = 1.25
+    /// The time after which the brokers' measurements reflect a new throttle.
+    private static let reactionMs: Int64 = 3000
     /// The factor on a partition's write rate, which fluctuates.
     private static let writeHeadroom = 1.25
     /// A stored rate is kept unless the new one differs by this part.
@@ -30,6 +32,11 @@ struct MoveProgress {
 
     private var tracked: [BalancedPartition: Tracked] = [:]
     private var share = Self.firstShare
+    /// Since when the throttle has been at its lowest.
+    private var lowestSince: Int64?
+    /// The duration of each slowed broker's produce requests at the lowest throttle, in µs. The
+    /// moves cannot be the cause of that much, which may be a new load or a new placement.
+    private var unavoidable: [Int32: Int64] = [:]
 
     /// Returns the throttle of each broker, in bytes per second.
     func throttle(_ settings: BalancerSettings) -> Int64 {
@@ -60,10 +67,27 @@ struct MoveProgress {
         }
         let wasCopying = !tracked.isEmpty
         tracked = next
-        guard wasCopying else { return share = Self.firstShare }
+        guard wasCopying else {
+            share = Self.firstShare
+            lowestSince = nil
+            unavoidable = [:]
+            return
+        }
         let isRepair = (running + starting.map(\.move)).contains { $0.reason == .replace }
-        share *= load.brokers.values.contains(where: \.isSlowed) ? 0.5 : Self.growth
-        share = min(1, max(share, isRepair ? Self.firstShare : Self.minShare))
+        adjustShare(to: load, lowest: isRepair ? Self.firstShare : Self.minShare)
+    }
+
+    private mutating func adjustShare(to load: ClusterLoad, lowest: Double) {
+        let slowed = load.brokers.compactMapValues(\.slowedMicros)
+        if let lowestSince, load.atMs - lowestSince >= Self.reactionMs {
+            unavoidable.merge(slowed) { $1 }
+        }
+        let isHarmful = slowed.contains { broker, micros in
+            guard let known = unavoidable[broker] else { return true }
+            return ProduceDelays.isSlower(ms: Double(micros) / 1000, than: Double(known) / 1000)
+        }
+        share = min(1, max(lowest, share * (isHarmful ? 0.5 : Self.growth)))
+        lowestSince = share == lowest ? lowestSince ?? load.atMs : nil
     }
 
     /// Returns the moves with their next rates.
@@ -103,11 +127,18 @@ struct MoveProgress {
             bytes: size * Int64(move.added.count), copiedBytes: copiedBytes)
     }
 
-    /// Returns a problem if the new replicas of some moves have stopped growing.
+    /// Returns a problem if some moves have no leader, or new replicas that have stopped growing.
     func stall(
         among running: [BalancerMove], _ image: MetadataImage, _ settings: BalancerSettings,
         now: Int64
     ) -> BalancerStatus.Problem? {
+        let leaderless = running.filter { image[$0.partition]?.leader == PartitionImage.noLeader }
+        if let first = leaderless.first {
+            return BalancerStatus.Problem(
+                "\(Wording.count(leaderless.count, "move")) cannot continue without "
+                    + "a leader. Restart a broker that has the records.",
+                example: Self.name(of: first, image))
+        }
         let limitMs = max(Self.minStallMs, 5 * settings.intervalMs)
         func stalledBrokers(_ move: BalancerMove) -> [Int32] {
             let isr = image[move.partition]?.isr ?? []
@@ -124,8 +155,8 @@ struct MoveProgress {
         let destinations = Set(stalled.flatMap(stalledBrokers)).sorted()
         return BalancerStatus.Problem(
             "\(Wording.count(stalled.count, "move")) to \(Wording.brokers(destinations)) copied "
-                + "nothing for \(Wording.duration(ms: limitMs)). Check that the partition has a "
-                + "leader, and the log of the receiving broker.",
+                + "nothing for \(Wording.duration(ms: limitMs)). Check the log of the receiving "
+                + "broker, and whether leader.replication.throttled.replicas lists the partition.",
             example: Self.name(of: first, image))
     }
 

@@ -27,25 +27,31 @@ struct Evacuation {
         let staying = survey.partitions.filter {
             (targets[$0.id] ?? $0.replicas).contains(where: leaving.contains)
         }
-        for obstacle in [nil] + Survey.Obstacle.allCases {
-            let affected = staying.filter { $0.obstacle == obstacle }
-            guard let first = affected.first, let cause = Self.cause(obstacle) else { continue }
-            let brokers = leaving.intersection(affected.flatMap(\.replicas)).sorted()
-            problems.append(
-                .init(
-                    "\(Wording.count(affected.count, "partition")) cannot leave "
-                        + "\(Wording.brokers(brokers)): \(cause)", example: first.name))
+        let room = survey.room
+        var causes: [String] = []
+        var affected: [String: [Survey.Partition]] = [:]
+        for partition in staying {
+            guard let cause = Self.cause(partition, leaving, room, survey) else { continue }
+            if affected[cause] == nil { causes.append(cause) }
+            affected[cause, default: []].append(partition)
+        }
+        problems = causes.map { cause in
+            let partitions = affected[cause] ?? []
+            let brokers = leaving.intersection(partitions.flatMap(\.replicas)).sorted()
+            return .init(
+                "\(Wording.count(partitions.count, "partition")) cannot leave "
+                    + "\(Wording.brokers(brokers)): \(cause)", example: partitions.first?.name)
         }
     }
 
-    /// Returns the cause and the remedy; `nil` for an obstacle that passes.
-    private static func cause(_ obstacle: Survey.Obstacle?) -> String? {
-        switch obstacle {
-        case nil:
-            "no other broker can take the replica, with free space and without reducing the "
-                + "number of racks. Add a broker, or lower the replication factor."
-        case .leaderless:
-            "there is no leader to copy from. Restart a broker that has the records."
+    /// Returns why a partition stays, and the remedy; `nil` for an obstacle that passes.
+    private static func cause(
+        _ partition: Survey.Partition, _ leaving: Set<Int32>, _ room: [Int32: Int64],
+        _ survey: Survey
+    ) -> String? {
+        switch partition.obstacle {
+        case nil: shortage(partition, leaving, room, survey)
+        case .leaderless: "there is no leader to copy from. Restart a broker that has the records."
         case .damaged:
             "a replica is damaged or differs, so a move could discard the only intact copy. "
                 + "Run martlet scrub status."
@@ -54,6 +60,26 @@ struct Evacuation {
                 + "during a move. Set the topic's min.insync.replicas to its replication factor."
         case .moving, .unreported: nil
         }
+    }
+
+    /// Returns the resource that a movable partition lacks.
+    private static func shortage(
+        _ partition: Survey.Partition, _ leaving: Set<Int32>, _ room: [Int32: Int64],
+        _ survey: Survey
+    ) -> String {
+        let needed = partition.replicas.count(where: leaving.contains)
+        guard room.count - partition.replicas.count(where: { room[$0] != nil }) >= needed else {
+            return "too few other brokers accept replicas. Add a broker, or uncordon or unmark one."
+        }
+        let kept = Set(partition.replicas.filter { !leaving.contains($0) }.map(survey.rack))
+        let left = Set(partition.replicas.compactMap(survey.rack)).filter { !kept.contains($0) }
+        guard left.isEmpty || survey.receivingRacks.contains(where: { !kept.contains($0) }) else {
+            return "they would be on fewer racks. Add or uncordon a broker in the same rack. To "
+                + "give up a rack, mark all of its brokers and stop them."
+        }
+        return "the disks of the brokers that could take them would be more than "
+            + "\(survey.settings.diskPercent - Survey.diskMargin)% full. Add a broker, free disk "
+            + "space, or raise martlet.balance.disk.percent."
     }
 }
 
@@ -84,12 +110,24 @@ struct DiskRelief {
         }
         let relieved = Set(moves.flatMap(\.move.removed))
         let stuck = overfull.filter { !relieved.contains($0) }
-        guard !stuck.isEmpty else { return }
-        problems.append(
+        let holders = Set(survey.holders)
+        let causes = [
+            (
+                stuck.filter(holders.contains),
+                "no other broker can take its replicas. Delete any strays that martlet doctor lists, "
+                    + "add a broker or disk space, or shorten the retention."
+            ),
+            (
+                stuck.filter { !holders.contains($0) },
+                "it has no replicas. Delete the other files, such as the strays that martlet doctor "
+                    + "lists."
+            ),
+        ]
+        problems = causes.filter { !$0.0.isEmpty }.map { brokers, cause in
             .init(
-                "A disk of \(Wording.brokers(stuck)) is more than \(survey.settings.diskPercent)% "
-                    + "full, and no other broker can take its replicas. Add a broker or disk "
-                    + "space, or shorten the retention."))
+                "A disk of \(Wording.brokers(brokers)) is more than \(survey.settings.diskPercent)% "
+                    + "full, and \(cause)")
+        }
     }
 
     /// Selects few replicas that bring each overfull disk of a broker below the margin.

@@ -15,7 +15,8 @@ struct FittedPlan {
     /// The bytes that each broker can accept after `changes`.
     private var room: [Int32: Int64]
     private var racks: [Int32: [UInt8]] = [:]
-    /// The racks that keep a broker. One all of whose brokers are marked is being given up.
+    /// The racks that no partition may leave. A rack is given up only once all of its brokers are
+    /// marked and offline, because its replicas are then lost in any case.
     private var keptRacks: Set<[UInt8]> = []
 
     /// - Parameter layout: has the partitions in the order of the survey.
@@ -25,7 +26,10 @@ struct FittedPlan {
         for broker in layout.brokers {
             guard let rack = survey.rack(of: broker.id) else { continue }
             racks[broker.id] = rack
-            if !survey.settings.marked.contains(broker.id) { keptRacks.insert(rack) }
+            let isLost =
+                survey.settings.marked.contains(broker.id)
+                && survey.image.brokers[broker.id]?.isActive != true
+            if !isLost { keptRacks.insert(rack) }
         }
         var layout = layout
         var full = Set(room.filter { $0.value <= 0 }.keys)

@@ -7,7 +7,7 @@ import Rebalancing
 /// progress have completed. Creating it visits every partition.
 struct Survey: Sendable {
     /// Why no replica of a partition may move.
-    enum Obstacle: CaseIterable, Sendable {
+    enum Obstacle: Sendable {
         case moving, leaderless, damaged, minimumAboveReplicas, unreported
     }
 
@@ -40,6 +40,8 @@ struct Survey: Sendable {
     private var incoming: [Int32: Int64] = [:]
     /// The active brokers that have not reported.
     let silent: Set<Int32>
+    /// The racks of the brokers that accept replicas.
+    private(set) var receivingRacks: Set<[UInt8]> = []
 
     /// - Parameter earlier: the `samples` of the previous survey.
     init(
@@ -62,6 +64,7 @@ struct Survey: Sendable {
             }
         }
         self.holders = holders.sorted()
+        receivingRacks = Set(load.brokers.keys.filter(acceptsReplicas).compactMap(rack))
     }
 
     private mutating func add(

@@ -54,8 +54,8 @@ package struct BrokerLoad: Equatable, Sendable {
     private static let maxReplicaBytes: Int64 = 1 << 44
 
     package var directories: [Directory] = []
-    /// Whether produce requests take much longer than they did before the moves.
-    package var isSlowed = false
+    /// The mean duration of produce requests in µs, if that is much longer than before the moves.
+    package var slowedMicros: Int64?
     package var replicas: [BalancedPartition: Replica] = [:]
     /// The partitions whose replica here is damaged, or that are known to differ between replicas.
     package var damaged: Set<BalancedPartition> = []
@@ -71,7 +71,9 @@ package struct BrokerLoad: Equatable, Sendable {
                 "usableBytes": .integer($0.usableBytes), "isCordoned": .boolean($0.isCordoned),
             ]
         }
-        let summary: JSONValue = ["directories": .array(disks), "isSlowed": .boolean(isSlowed)]
+        let summary = JSONValue.members([
+            "directories": .array(disks), "slowedMicros": slowedMicros.map { .integer($0) },
+        ])
         let counters = replicas.map {
             ($0.key, [$0.value.size, $0.value.bytesIn, $0.value.bytesOut])
         }
@@ -103,7 +105,7 @@ package struct BrokerLoad: Equatable, Sendable {
         guard let summary = entries.first.flatMap({ JSONFields($0) }),
             summary["directories"] != nil
         else { return nil }
-        isSlowed = summary.flag("isSlowed")
+        slowedMicros = summary.amount("slowedMicros")
         for fields in summary.objects("directories") {
             guard let id = fields.id("id"), let total = fields.amount("totalBytes"), total > 0,
                 let usable = fields.amount("usableBytes")

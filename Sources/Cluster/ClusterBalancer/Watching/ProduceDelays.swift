@@ -44,16 +44,23 @@ package struct ProduceDelays: Sendable {
         current.ms += ms
     }
 
-    /// Returns whether recent requests were much slower than usual. Returns `false` without enough
-    /// requests of both kinds.
-    package func isSlowed(now: Int64) -> Bool {
+    /// Returns whether one mean duration is much longer than another.
+    static func isSlower(ms: Double, than usualMs: Double) -> Bool {
+        ms > usualMs * factor + marginMs
+    }
+
+    /// Returns the mean duration of recent requests in µs, if they were much slower than usual.
+    /// Returns `nil` without enough requests of both kinds.
+    package func slowedMicros(now: Int64) -> Int64? {
         var delays = self
         delays.advance(to: now)
         let recent = Totals(
             requests: delays.current.requests + delays.previous.requests,
             ms: delays.current.ms + delays.previous.ms)
-        guard min(recent.requests, usual.requests) >= Self.minRequests else { return false }
-        return recent.meanMs > usual.meanMs * Self.factor + Self.marginMs
+        guard min(recent.requests, usual.requests) >= Self.minRequests,
+            Self.isSlower(ms: recent.meanMs, than: usual.meanMs)
+        else { return nil }
+        return Int64(recent.meanMs * 1000)
     }
 
     private mutating func advance(to now: Int64) {

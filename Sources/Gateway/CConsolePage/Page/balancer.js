@@ -169,9 +169,14 @@ function summary(status, marked) {
             ),
         ),
         drained.length > 0 &&
-            h('p', null, `Marked for removal, drained, and safe to stop: ${brokerList(drained)}.`),
+            h(
+                'p',
+                null,
+                `Marked for removal and drained: ${brokerList(drained)}. `,
+                'Before you stop a node that is also a controller, remove it from the quorum.',
+            ),
         pending.length > 0 &&
-            h('p', null, `Marked for removal, but not known to be drained: ${brokerList(pending)}.`),
+            h('p', null, `Marked for removal, but not drained or not registered: ${brokerList(pending)}.`),
         h('p', { class: 'hint' }, `Mode ${status.mode}, run by broker ${status.broker}.`),
     ];
 }

@@ -29,8 +29,9 @@ extension BalanceSteps {
         return all.filter(holders.contains) + all.filter { !holders.contains($0) }
     }
 
-    private func isAloneInRack(_ id: Int32) -> Bool {
-        plan.racks > 0 && members.count { plan.rack(of: $0) == plan.rack(of: id) } == 1
+    private func isAloneInRack(_ id: Int32, without other: Int32? = nil) -> Bool {
+        plan.racks > 0
+            && members.count { $0 != other && plan.rack(of: $0) == plan.rack(of: id) } == 1
     }
 
     /// Gives the balancer a reason to move, unless the first placement still is one.
@@ -89,9 +90,10 @@ extension BalanceSteps {
 
     /// The operator stops the drained brokers, or changes its mind.
     private func drain() -> [HealingStep] {
-        guard let first = expendable().first else { return [] }
+        guard let first = expendable().first(where: { !isAloneInRack($0) }) else { return [] }
         let spare = members.count - BalancePlan.replicationFactor
         let second = expendable().filter { $0 != first && !plan.topology.controllers.contains($0) }
+            .filter { !isAloneInRack($0, without: first) }
         let takesTwo = spare > 1 && draws.chance(30)
         let ids: [Int32] = [first] + second.prefix(takesTwo ? 1 : 0)
         let marking = configure { admin.marked.formUnion(ids) }
@@ -117,7 +119,7 @@ extension BalanceSteps {
     }
 
     private func damage() -> [HealingStep] {
-        guard let id = expendable().first else { return [] }
+        guard let id = expendable().first(where: { !isAloneInRack($0) }) else { return [] }
         let damage = PartitionDamage(world, draws: draws)
         func scrub(everyMs ms: Int) -> [HealingStep] {
             configure { admin.configs["martlet.scrub.interval.ms"] = "\(ms)" }

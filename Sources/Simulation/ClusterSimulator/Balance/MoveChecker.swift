@@ -150,12 +150,12 @@ final class MoveChecker {
         onStart?()
     }
 
-    /// Returns why the target is worse than the origin. A rack whose brokers are all marked or
+    /// Returns why the target is worse than the origin. A rack whose brokers are all marked and
     /// offline does not count.
     private func flaw(of move: Move, marked: Set<Int32>) -> String? {
         guard move.to.count == move.from.count else { return "that changes the replication factor" }
         let usable = holds.activeSince.filter { holds.isObserved($0.value) }.keys
-        let kept = Set((move.from + usable).filter { !marked.contains($0) }.map(plan.rack))
+        let kept = Set((move.from.filter { !marked.contains($0) } + usable).map(plan.rack))
         let before = kept.intersection(move.from.map(plan.rack)).count
         return Set(move.to.map(plan.rack)).count < before ? "that leaves it on fewer racks" : nil
     }

@@ -58,9 +58,9 @@ struct BalancerText {
     private func removals(_ status: BalancerStatus) -> String {
         let drained = status.drainedBrokers
         let groups = [
-            ("Marked for removal, drained, and safe to stop", drained),
+            ("Marked for removal and drained", drained),
             (
-                "Marked for removal, but not known to be drained",
+                "Marked for removal, but not drained or not registered",
                 overview.marked.filter { !drained.contains($0) }
             ),
         ]
@@ -68,7 +68,7 @@ struct BalancerText {
             groups.filter { !$0.1.isEmpty }.map { title, ids in
                 "\(title): \(ids.count == 1 ? "broker" : "brokers") "
                     + "\(ids.map(String.init).joined(separator: ", "))."
-            })
+            } + (drained.isEmpty ? [] : [BalancerStatus.voterAdvice]))
     }
 
     private func lines(_ lines: [String]) -> String { lines.map { $0 + "\n" }.joined() }

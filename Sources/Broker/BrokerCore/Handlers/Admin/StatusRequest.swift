@@ -46,7 +46,9 @@ struct StatusRequest {
     typealias Completion = @Sendable (Result, (String) -> Bool) -> Result
 
     /// The estimated cost of the completion, in the units of `WorkBudget`.
-    var work: Int { key == .tier || key == .link ? loop.view.image.topics.partitionCount : 0 }
+    var work: Int {
+        [.tier, .link, .balancer].contains(key) ? loop.view.image.topics.partitionCount : 0
+    }
 
     /// Returns the completion, or `nil` if the feature sends the response itself. Only a key with
     /// arguments may do that, because its resource is the request's only one.
@@ -72,9 +74,12 @@ struct StatusRequest {
         case .recoveryPoint: entries = { [recoveryPointEntries] _ in recoveryPointEntries }
         case .link: entries = linkEntries
         case .balancer:
-            var status = view.balancerStatus
-            status?.hide(unless: mayDescribe)
-            entries = { [all = status?.entries ?? []] _ in all }
+            entries = { mayDescribe in
+                var status = view.balancerStatus
+                status?.hide(unless: mayDescribe)
+                status?.drainedBrokers = view.image.drainedBrokers
+                return status?.entries ?? []
+            }
         case .brokerLoad: return fixed(startLoadReport())
         case .linkDryRun: return fixed(startDryRun())
         case .backup, .pointStep: return fixed(startPointWork())
