@@ -36,11 +36,12 @@ def run(folder: pathlib.Path, options: argparse.Namespace) -> dict[str, tuple[fl
         def phase(name: str) -> None:
             load.phase = name
             starts[name] = time.monotonic()
+            if name in (BEFORE, balancing.STEADY):
+                time.sleep(options.seconds)
 
         load.start()
         time.sleep(options.warm_up)
         phase(BEFORE)
-        time.sleep(options.seconds)
         balancing.replace_and_resize(cluster, phase)
         phase("")
         load.finish()
@@ -58,10 +59,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--partitions", type=int, default=60)
-    parser.add_argument("--megabytes", type=int, default=600, help="the records that are written first")
+    parser.add_argument("--megabytes", type=int, default=300, help="the records that are written first")
     parser.add_argument("--rate", type=int, default=2000, help="records of 1 KB per second")
-    parser.add_argument("--warm-up", type=float, default=10)
-    parser.add_argument("--seconds", type=float, default=30, help="the duration of the measurement before the moves")
+    parser.add_argument("--warm-up", type=float, default=5)
+    parser.add_argument("--seconds", type=float, default=15, help="the duration of each phase without moves")
     options = parser.parse_args()
     rounds = []
     for _ in range(options.rounds):

@@ -19,6 +19,7 @@ TOPIC = "events"
 TOLERANCE = 0.1
 SLACK_BYTES = 1 << 20
 RECORD_BYTES = 1000
+STEADY = "six brokers, no moves"
 # The test machine's disk may be nearly full.
 SETTINGS = {
     "martlet.balance": "on", "martlet.balance.interval.ms": 1000, "martlet.balance.replace.after.ms": 5000,
@@ -84,6 +85,7 @@ def replace_and_resize(cluster: Cluster, phase: Callable[[str], None]) -> None:
     for _ in range(3):
         cluster.add()
     await_balance(cluster, range(1, 7))
+    phase(STEADY)
     phase("one dies")
     cluster.node(4).kill()
     wait_for(
