@@ -117,8 +117,8 @@ private func cluster(partitions: Int, brokers: Int, used: Int, marked: [Int]) th
     return Controller(image: image, settings: ControllerSettings(nodeID: 0, clusterID: "scale"))
 }
 
-/// Prints a table with the longer of two rounds in each situation, from parsing the brokers' reports
-/// to the plan.
+/// Prints a table with the longer of two rounds in each situation, from parsing the brokers'
+/// reports to the plan.
 func timeDecisions(partitions: Int, brokers: Int) throws {
     // The racks have equal numbers of brokers.
     let brokers = (brokers + 2) / 3 * 3

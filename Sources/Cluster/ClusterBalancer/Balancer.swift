@@ -57,13 +57,18 @@ struct Balancer {
     private var overfull: Set<Int32> = []
     private var placement = Persistence()
     private var traffic = Persistence()
-    /// When replicas last left a broker.
-    private var lastCopy: Int64?
+    /// When a move last took a replica off each broker, for those that did so recently.
+    private var lastRemovals: [Int32: Int64] = [:]
 
     /// Drops the moves that have started, and the plan if it is void or a hold has interrupted it.
     mutating func follow(_ moment: Moment) {
         queue.update(moment.image)
-        if !moment.running.isEmpty { lastCopy = moment.now }
+        // The second delay covers the time between two rounds of deletions.
+        let freedBefore = moment.now - 2 * moment.settings.deletionDelayMs
+        lastRemovals = lastRemovals.filter { $0.value >= freedBefore }
+        for broker in moment.state?.moves.flatMap(\.removed) ?? [] {
+            lastRemovals[broker] = moment.now
+        }
         if let basis, basis != moment.basis {
             placement = Persistence()
             traffic = Persistence()
@@ -88,12 +93,8 @@ struct Balancer {
             let isOvertaken = goal != .evacuation && !self.overfull.isSuperset(of: overfull)
             guard isOvertaken else { return nil }
         }
-        // The second delay covers the time between two rounds of deletions.
-        let freedAt = lastCopy.map { $0 + 2 * moment.settings.deletionDelayMs }
-        let hasRelieved = reasons.contains(.disk) || moment.running.contains { $0.reason == .disk }
         return Proposal.Scope(
-            gone: moment.clearance.gone,
-            trustsDiskSpace: !hasRelieved || freedAt ?? moment.now <= moment.now,
+            gone: moment.clearance.gone, settling: Set(lastRemovals.keys),
             isBusy: !moment.running.isEmpty)
     }
 
@@ -162,7 +163,6 @@ struct Balancer {
                 && Self.cancellation(of: move, moment, load) == nil
         }
         progress.update(running: running, starting: starting, moment.image, load)
-        if starting.contains(where: { !$0.move.added.isEmpty }) { lastCopy = moment.now }
         var state = moment.state ?? BalancerState()
         state.moves = progress.throttled(kept + starting.map(\.move), moment.image, moment.settings)
         var step = BalancerStep(broker: moment.controller.settings.nodeID, state: state)

@@ -25,6 +25,14 @@ extension Balancer {
         status.bytesPerSecond =
             running.isEmpty && stage != .accepted
             ? settings.maxBytesPerSecond : progress.throttle(settings)
+        if case .unsupportedNode = moment.clearance.hold, let state = moment.state, !running.isEmpty
+        {
+            // No step is sent, so the moves keep their stored rates.
+            let rates = running.flatMap(\.added).compactMap {
+                IncomingMoves(state, on: $0)?.bytesPerSecond
+            }
+            status.bytesPerSecond = rates.max() ?? 0
+        }
         let stall = progress.stall(among: running, moment.image, settings, now: moment.now)
         if !status.moves.isEmpty, stall == nil {
             let copying = work.seconds(at: status.bytesPerSecond, parallelMoves: settings.maxMoves)

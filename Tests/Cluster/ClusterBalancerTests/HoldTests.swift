@@ -69,8 +69,9 @@ import Testing
     @Test func kafkaNodesAndCruiseControlBlockIt() {
         let mixed = skewed()
         mixed.start(7, rack: "a", isMartlet: false)
+        mixed.silent = [7]
         expectBlocked(mixed, "The cluster has broker 7, which runs Apache Kafka")
-        #expect(mixed.state == nil)
+        #expect(mixed.state == nil && mixed.status?.problems == [])
         let managed = skewed()
         let topic = TopicRecord(name: "__CruiseControlMetrics", topicID: KafkaUUID(high: 5, low: 5))
         managed.append([.topicRecord(topic)])
@@ -140,6 +141,14 @@ import Testing
         world.settle()
         #expect(world.changeCount == 0)
         #expect(world.status?.problems.first?.text.contains("min.insync.replicas exceeds") == true)
+    }
+
+    @Test func brokersWithoutAStoreGetNothingWhileATopicIsTiered() {
+        let world = skewed()
+        world.append([.configRecord(ConfigRecord(.topic("t"), "remote.storage.enable", "true"))])
+        world.settle()
+        #expect(world.changeCount == 0)
+        #expect(world.status?.problems.first?.text.contains("martlet.remote.storage") == true)
     }
 
     @Test func aBrokerThatDoesNotReportStopsBalancing() {

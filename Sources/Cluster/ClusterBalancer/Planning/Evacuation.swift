@@ -6,7 +6,7 @@ import Rebalancing
 /// The moves off the brokers that are gone or marked for removal, and the reasons for the replicas
 /// that stay.
 struct Evacuation {
-    /// The partitions with the fewest in-sync replicas come first.
+    /// Sorted by the number of in-sync replicas, the fewest first.
     private(set) var moves: [PlannedMove] = []
     private(set) var problems: [BalancerStatus.Problem] = []
 
@@ -75,7 +75,7 @@ struct Evacuation {
         let left = Set(partition.replicas.compactMap(survey.rack)).filter { !kept.contains($0) }
         guard left.isEmpty || survey.receivingRacks.contains(where: { !kept.contains($0) }) else {
             return "they would be on fewer racks. Add or uncordon a broker in the same rack. To "
-                + "give up a rack, mark all of its brokers and stop them."
+                + "remove a whole rack, drain it with martlet rebalance execute --drain."
         }
         return "the disks of the brokers that could take them would be more than "
             + "\(survey.settings.diskPercent - Survey.diskMargin)% full. Add a broker, free disk "
@@ -88,8 +88,9 @@ struct DiskRelief {
     private(set) var moves: [PlannedMove] = []
     private(set) var problems: [BalancerStatus.Problem] = []
 
-    init(_ survey: Survey) {
-        let overfull = survey.overfull
+    /// - Parameter settling: the brokers to skip, because they are still freeing space.
+    init(_ survey: Survey, except settling: Set<Int32>) {
+        let overfull = survey.overfull.filter { !settling.contains($0) }
         guard !overfull.isEmpty else { return }
         let largest = survey.room.values.max() ?? 0
         var candidates: [Int32: [Survey.Partition]] = [:]

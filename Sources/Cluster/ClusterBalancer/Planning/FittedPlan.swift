@@ -15,7 +15,7 @@ struct FittedPlan {
     /// The bytes that each broker can accept after `changes`.
     private var room: [Int32: Int64]
     private var racks: [Int32: [UInt8]] = [:]
-    /// The racks that no partition may leave. A rack is given up only once all of its brokers are
+    /// The racks that no partition may leave. A rack is omitted only once all of its brokers are
     /// marked and offline, because its replicas are then lost in any case.
     private var keptRacks: Set<[UInt8]> = []
 

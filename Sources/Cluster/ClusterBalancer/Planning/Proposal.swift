@@ -39,8 +39,8 @@ struct Proposal: Sendable {
     struct Scope: Sendable {
         /// The offline brokers to replace.
         var gone: [Int32] = []
-        /// Whether the disks show the space that earlier moves have freed.
-        var trustsDiskSpace = true
+        /// The brokers whose disks may not show the space that moves have freed yet.
+        var settling: Set<Int32> = []
         /// Whether a move is in progress, so that only urgent goals are examined.
         var isBusy = false
     }
@@ -65,11 +65,9 @@ struct Proposal: Sendable {
         let evacuation = Evacuation(of: leaving, survey)
         problems = evacuation.problems + Self.problems(ofSettings: survey)
         if adopt(evacuation.moves, for: .evacuation) { return }
-        if scope.trustsDiskSpace {
-            let relief = DiskRelief(survey)
-            problems += relief.problems
-            if adopt(relief.moves, for: .diskSpace) { return }
-        }
+        let relief = DiskRelief(survey, except: scope.settling)
+        problems += relief.problems
+        if adopt(relief.moves, for: .diskSpace) { return }
         // The partitions that a silent broker leads have no size.
         guard !scope.isBusy, survey.silent.isEmpty else { return }
         if adopt(Self.placement(survey), for: .placement) { return }
@@ -103,10 +101,21 @@ struct Proposal: Sendable {
 
     private static func problems(ofSettings survey: Survey) -> [BalancerStatus.Problem] {
         var problems: [BalancerStatus.Problem] = []
-        if !survey.silent.isEmpty {
+        let storeless = survey.storeless.sorted()
+        if !storeless.isEmpty {
             problems.append(
                 .init(
-                    "No report has arrived from \(Wording.brokers(survey.silent.sorted())), so only "
+                    "No replica moves to \(Wording.brokers(storeless)), because the cluster has "
+                        + "tiered topics. Set martlet.remote.storage there, and restart."))
+        }
+        // Another kind of node sends no reports, and is a hold of its own.
+        let silent = survey.silent.sorted().filter {
+            survey.image.brokers[$0]?.features[SupportedFeatures.balancer] != nil
+        }
+        if !silent.isEmpty {
+            problems.append(
+                .init(
+                    "No report has arrived from \(Wording.brokers(silent)), so only "
                         + "urgent moves between other brokers start. Check the disks there, and "
                         + "the connections between brokers."))
         }

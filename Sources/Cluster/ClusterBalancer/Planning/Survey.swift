@@ -40,6 +40,8 @@ struct Survey: Sendable {
     private var incoming: [Int32: Int64] = [:]
     /// The active brokers that have not reported.
     let silent: Set<Int32>
+    /// The active brokers without a remote store, if any topic is tiered.
+    private(set) var storeless: Set<Int32> = []
     /// The racks of the brokers that accept replicas.
     private(set) var receivingRacks: Set<[UInt8]> = []
 
@@ -56,14 +58,21 @@ struct Survey: Sendable {
         partitions.reserveCapacity(image.topics.partitionCount)
         samples.reserveCapacity(image.topics.partitionCount)
         var holders: Set<Int32> = []
+        var hasTieredTopics = false
         for topic in image.topics.sorted {
-            let minimum = controller.topicConfigs(of: topic.name).number(.minInsyncReplicas)
+            let configs = controller.topicConfigs(of: topic.name)
+            let minimum = configs.number(.minInsyncReplicas)
+            hasTieredTopics = hasTieredTopics || configs.flag(.remoteStorageEnable)
             for partition in topic.partitions {
                 holders.formUnion(partition.replicas)
                 add(partition, of: topic, minInSync: Int(minimum), earlier)
             }
         }
         self.holders = holders.sorted()
+        if hasTieredTopics {
+            let lacking = image.brokers.ids(lacking: SupportedFeatures.tieredStorage)
+            storeless = Set(lacking).intersection(load.brokers.keys)
+        }
         receivingRacks = Set(load.brokers.keys.filter(acceptsReplicas).compactMap(rack))
     }
 
@@ -120,6 +129,7 @@ struct Survey: Sendable {
     func acceptsReplicas(_ id: Int32) -> Bool {
         guard let broker = image.brokers[id], load.brokers[id] != nil else { return false }
         return broker.isActive && broker.hasUncordonedDirs && !settings.marked.contains(id)
+            && !storeless.contains(id)
     }
 
     /// Returns a broker's rack as bytes.

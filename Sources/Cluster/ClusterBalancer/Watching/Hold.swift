@@ -45,8 +45,8 @@ enum Hold: Equatable, Sendable {
                 + "martlet.balance=off."
         case .rackOffline(let rack, let ids):
             return "All brokers of rack \(rack) are offline (\(Wording.brokers(ids))), which "
-                + "counts as an outage. Restart them. \(marking) Add brokers to that rack first, or "
-                + "the replicas are rebuilt on fewer racks."
+                + "counts as an outage. Restart them. \(marking) Add brokers to that rack first, "
+                + "or the replicas are rebuilt on fewer racks."
         case .manyOffline(let ids):
             return "Too many brokers are offline (\(Wording.brokers(ids))), which counts as an "
                 + "outage. Restart them. \(marking)"
