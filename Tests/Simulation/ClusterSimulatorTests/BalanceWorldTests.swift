@@ -9,7 +9,9 @@ import Testing
     private func worlds(with episode: BalanceEpisode, count: Int) -> [SimulationOptions] {
         (UInt64(1)...10_000).lazy.filter {
             let plan = BalancePlan(seed: $0)
-            return plan.episodes == [episode] && plan.topology.nodes.count <= 6
+            // That episode is skipped if each broker is the last of its rack.
+            let isPossible = episode != .damage || plan.racks == 0
+            return plan.episodes == [episode] && plan.topology.nodes.count <= 6 && isPossible
         }
         .prefix(count).map { SimulationOptions(seed: $0, shape: .balance) }
     }
