@@ -168,7 +168,7 @@ def test_each_planted_difference_is_named(source, destination):
     destination.acls("--remove --force --allow-principal User:app --operation Read --topic lost")
     wait_for(lambda: len(read(source, "payments")) == 12, "the commit marker", 120)
 
-    late = "only at the source, beyond the point of the promotion."
+    late = "only at the source, beyond the point of the failover."
     planted = [
         "acl ALLOW User:app from * to READ TOPIC lost (LITERAL): only at the source.",
         "config lost: max.message.bytes: 1048588 at the source, 5000 here.",
