@@ -50,8 +50,6 @@ struct Balancer {
     private(set) var queue = MoveQueue()
     private(set) var progress = MoveProgress()
     private(set) var problems: [BalancerStatus.Problem] = []
-    /// The reasons of the plan's moves.
-    private(set) var reasons: [MoveReason] = []
     private var basis: Basis?
     /// The overfull brokers at the time of the plan.
     private var overfull: Set<Int32> = []
@@ -135,7 +133,6 @@ struct Balancer {
         if goal == .placement { placement.recordCorrection() }
         if goal == .traffic { traffic.recordCorrection() }
         stage = .accepted
-        reasons = queue.reasons
         return true
     }
 
@@ -156,7 +153,7 @@ struct Balancer {
         let starting = candidates.filter { planned in
             let move = planned.move
             let brokers = (move.from + move.to).filter {
-                moment.image.brokers[$0]?.isActive == true
+                moment.image.isActive($0)
             }
             return stage == .accepted && moment.image[move.partition]?.replicas == move.from
                 && brokers.allSatisfy { load.brokers[$0] != nil }
@@ -195,7 +192,7 @@ struct Balancer {
             if move.reason == .drain {
                 return "broker \(broker) is not marked for removal any more"
             }
-            if move.reason == .replace, moment.image.brokers[broker]?.isActive == true,
+            if move.reason == .replace, moment.image.isActive(broker),
                 !PlantedBug.balancerKeptReplacement.isPlanted
             {
                 return "broker \(broker) has returned"

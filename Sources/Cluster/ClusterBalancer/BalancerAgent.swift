@@ -137,7 +137,7 @@ package final class BalancerAgent {
         then: @escaping (Value) -> Void
     ) {
         let image = host.controller.image
-        let active = Set(brokers).filter { image.brokers[$0]?.isActive == true }.sorted()
+        let active = Set(brokers).filter { image.isActive($0) }.sorted()
         var responses: [Int32: [String]] = [:]
         let startMs = host.nowMs
         func finish() {

@@ -60,7 +60,7 @@ extension Balancer {
             }
         }
         if stage == .accepted || !running.isEmpty {
-            let active = stage == .accepted ? reasons : running.map(\.reason)
+            let active = stage == .accepted ? queue.reasons : running.map(\.reason)
             guard settings.isActing else { return (.moving, "Cancelling the moves." + remark) }
             return (.moving, "Moving partitions to \(Self.purposes(active)).")
         }

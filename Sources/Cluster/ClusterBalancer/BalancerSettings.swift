@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaConfig
+import KafkaText
 
 /// The values of the `martlet.balance` keys on one broker. All times are in ms.
 package struct BalancerSettings: Equatable, Sendable {
@@ -18,7 +19,7 @@ package struct BalancerSettings: Equatable, Sendable {
     let maxMoves: Int
     let maxBytesPerSecond: Int64
     let diskPercent: Int64
-    let leaderRack: [UInt8]?
+    let leaderRack: UTF8Key?
     let marked: Set<Int32>
     /// The time for which the files of a removed replica still occupy their disk.
     let deletionDelayMs: Int64
@@ -33,8 +34,8 @@ package struct BalancerSettings: Equatable, Sendable {
         maxMoves = Int(configs.number(.martletBalanceMaxMoves))
         maxBytesPerSecond = configs.number(.martletBalanceBytesPerSecond)
         diskPercent = configs.number(.martletBalanceDiskPercent)
-        let rack = Array((configs.text(.martletBalanceLeaderRack) ?? "").utf8)
-        leaderRack = rack.isEmpty ? nil : rack
+        let rack = configs.text(.martletBalanceLeaderRack) ?? ""
+        leaderRack = rack.isEmpty ? nil : UTF8Key(rack)
         marked = controller.image.brokersMarkedForRemoval
         deletionDelayMs = min(configs.number(.logSegmentDeleteDelayMs), 3_600_000)
     }

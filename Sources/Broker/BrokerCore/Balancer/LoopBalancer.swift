@@ -89,11 +89,8 @@ final class LoopBalancer: BalancerHost {
                 { [nowMs] in view.load(scope, nowMs: nowMs).entries.map(\.value) }, then: then)
         }
         guard let endpoint = view.remote(broker) else { return after(ms: 0) { then([]) } }
-        let request = DescribeConfigsRequest(resources: [
-            .init(
-                resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
-                configurationKeys: StatusKey.brokerLoad.keys([scope.rawValue]))
-        ])
+        let request = DescribeConfigsRequest(
+            status: StatusKey.brokerLoad.keys([scope.rawValue]), of: broker)
         let handle = timed { (outcome: PeerOutcome) in
             // The agent reports a missing response as a problem.
             let response = try? outcome.decoded(DescribeConfigsResponse.self).get()
@@ -108,9 +105,7 @@ final class LoopBalancer: BalancerHost {
         _ request: IncrementalAlterConfigsRequest,
         then: @escaping (IncrementalAlterConfigsResponse?) -> Void
     ) {
-        let callback = loop.delayed.callback(timed(then))
-        let work = ControllerWork.steps(request) { callback.result($0) }
-        loop.emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
+        loop.submitSteps(request, then: timed(then))
     }
 
     func publish(_ status: BalancerStatus?) { board.status = status }

@@ -168,11 +168,7 @@ final class LoopComparisonHost: ComparisonHost {
         }
         let text = request.text
         board.countExchanged(text.utf8.count)
-        let message = DescribeConfigsRequest(resources: [
-            .init(
-                resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
-                configurationKeys: StatusKey.comparison.keys([text]))
-        ])
+        let message = DescribeConfigsRequest(status: StatusKey.comparison.keys([text]), of: broker)
         loop.sendRequest(
             broker, at: endpoint, lane: .comparison, message, timeoutMs: ComparisonRequest.timeoutMs
         ) { [self] outcome, now in

@@ -77,9 +77,7 @@ final class LoopLinkHost: LinkHost {
         _ request: IncrementalAlterConfigsRequest,
         then: @escaping (IncrementalAlterConfigsResponse?) -> Void
     ) {
-        let callback = loop.delayed.callback(timed(then))
-        let work = ControllerWork.steps(request) { callback.result($0) }
-        loop.emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
+        loop.submitSteps(request, then: timed(then))
     }
 
     func status(
@@ -93,11 +91,7 @@ final class LoopLinkHost: LinkHost {
             return after(ms: 0) { then(status) }
         }
         let query = StatusQuery.links(named: link, topics: topics)
-        let request = DescribeConfigsRequest(resources: [
-            .init(
-                resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
-                configurationKeys: query.keys)
-        ])
+        let request = DescribeConfigsRequest(status: query.keys, of: broker)
         let handle = timed { (outcome: PeerOutcome) in
             // The caller reports a missing status as the reason why it waits.
             let response = try? outcome.decoded(DescribeConfigsResponse.self).get()

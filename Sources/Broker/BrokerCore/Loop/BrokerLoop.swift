@@ -298,6 +298,17 @@ public final class BrokerLoop {
                     versions: versions, timeoutMs: timeoutMs)))
     }
 
+    /// Sends a link's or the balancer's steps to the active controller; `then` gets the response on
+    /// this loop, or `nil` if the outcome is unknown.
+    func submitSteps(
+        _ request: IncrementalAlterConfigsRequest,
+        then: @escaping (IncrementalAlterConfigsResponse?, ClockReading) -> Void
+    ) {
+        let callback = delayed.callback(then)
+        let work = ControllerWork.steps(request) { callback.result($0) }
+        emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
+    }
+
     /// Delivers the outcome of a request to another node.
     public func peerResponded(_ id: UInt64, _ outcome: PeerOutcome, now: ClockReading) {
         peerCalls.take(id)?(outcome, now)

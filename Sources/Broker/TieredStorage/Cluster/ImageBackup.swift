@@ -43,10 +43,8 @@ extension ClusterBackup {
                 },
                 partitions: topic.partitions.map { partition in
                     // A reassignment in progress is restored as if it had finished.
-                    let kept = partition.replicas.filter {
-                        !partition.removingReplicas.contains($0)
-                    }
-                    return Partition(replicas: kept, leaderEpoch: partition.leaderEpoch)
+                    Partition(
+                        replicas: partition.targetReplicas, leaderEpoch: partition.leaderEpoch)
                 }, graceMs: image.markedGraceMs(of: topic.name))
         }
     }

@@ -268,11 +268,7 @@ package final class RecoveryPoints {
                 ? perform(step, then: then) : then(.failure(unknown))
         }
         let id = calls.add(then)
-        let request = DescribeConfigsRequest(resources: [
-            .init(
-                resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
-                configurationKeys: step.keys)
-        ])
+        let request = DescribeConfigsRequest(status: step.keys, of: broker)
         context.onLoop(0) { loop, _ in
             loop.send(request, to: BrokerID(broker), at: endpoint) { outcome in
                 TieringJob { $0.points.received(outcome, for: id) }

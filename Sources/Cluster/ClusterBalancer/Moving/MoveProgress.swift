@@ -146,7 +146,7 @@ struct MoveProgress {
             return move.added.filter { broker in
                 let since = tracked[move.partition]?.copies[broker]?.since ?? now
                 let allowedMs =
-                    image.brokers[broker]?.isActive == true ? limitMs + pauseMs : limitMs
+                    image.isActive(broker) ? limitMs + pauseMs : limitMs
                 return !isr.contains(broker) && now - since >= allowedMs
             }
         }

@@ -71,8 +71,10 @@ struct Evacuation {
         guard room.count - partition.replicas.count(where: { room[$0] != nil }) >= needed else {
             return "too few other brokers accept replicas. Add a broker, or uncordon or unmark one."
         }
-        let kept = Set(partition.replicas.filter { !leaving.contains($0) }.map(survey.rack))
-        let left = Set(partition.replicas.compactMap(survey.rack)).filter { !kept.contains($0) }
+        let kept = Set(partition.replicas.filter { !leaving.contains($0) }.map(survey.image.rack))
+        let left = Set(partition.replicas.compactMap(survey.image.rack)).filter {
+            !kept.contains($0)
+        }
         guard left.isEmpty || survey.receivingRacks.contains(where: { !kept.contains($0) }) else {
             return "they would be on fewer racks. Add or uncordon a broker in the same rack. To "
                 + "remove a whole rack, drain it with martlet rebalance execute --drain."

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaText
 import KafkaWire
 import Rebalancing
 
@@ -14,21 +15,19 @@ struct FittedPlan {
     private let survey: Survey
     /// The bytes that each broker can accept after `changes`.
     private var room: [Int32: Int64]
-    private var racks: [Int32: [UInt8]] = [:]
     /// The racks that no partition may leave. A rack is omitted only once all of its brokers are
     /// marked and offline, because its replicas are then lost in any case.
-    private var keptRacks: Set<[UInt8]> = []
+    private var keptRacks: Set<UTF8Key> = []
 
     /// - Parameter layout: has the partitions in the order of the survey.
     init(_ layout: ClusterLayout, _ goals: RebalanceGoals, _ survey: Survey) {
         self.survey = survey
         room = survey.room
         for broker in layout.brokers {
-            guard let rack = survey.rack(of: broker.id) else { continue }
-            racks[broker.id] = rack
+            guard let rack = survey.image.rack(of: broker.id) else { continue }
             let isLost =
                 survey.settings.marked.contains(broker.id)
-                && survey.image.brokers[broker.id]?.isActive != true
+                && !survey.image.isActive(broker.id)
             if !isLost { keptRacks.insert(rack) }
         }
         var layout = layout
@@ -65,8 +64,8 @@ struct FittedPlan {
             let added = change.added
             let lacking = added.filter { room[$0] ?? 0 < max(1, change.size) }
             overfilled.formUnion(lacking)
-            let rackCount = keptRacks.intersection(change.from.compactMap { racks[$0] }).count
-            guard lacking.isEmpty, Set(change.to.compactMap { racks[$0] }).count >= rackCount
+            let rackCount = keptRacks.intersection(change.from.compactMap(survey.image.rack)).count
+            guard lacking.isEmpty, Set(change.to.compactMap(survey.image.rack)).count >= rackCount
             else { continue }
             for broker in added { room[broker]? -= change.size }
             admit(change, to: &layout)

@@ -57,9 +57,6 @@ struct Proposal: Sendable {
     /// For `traffic`, the brokers that have too much.
     private(set) var overloaded: Set<Int32> = []
 
-    /// Creates a proposal without moves.
-    init() {}
-
     init(_ survey: Survey, _ scope: Scope) {
         let leaving = survey.settings.marked.union(scope.gone).intersection(survey.holders)
         let evacuation = Evacuation(of: leaving, survey)
@@ -120,9 +117,9 @@ struct Proposal: Sendable {
                         + "the connections between brokers."))
         }
         if let rack = survey.settings.leaderRack,
-            !survey.image.brokers.keys.contains(where: { survey.rack(of: $0) == rack })
+            !survey.image.brokers.keys.contains(where: { survey.image.rack(of: $0) == rack })
         {
-            let name = String(decoding: rack.prefix(100), as: UTF8.self)
+            let name = String(decoding: rack.string.utf8.prefix(100), as: UTF8.self)
             problems.append(
                 .init(
                     "No broker is in rack \(name), so leaders are spread over all racks. Correct "

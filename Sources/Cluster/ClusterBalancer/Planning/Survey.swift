@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaConfig
+import KafkaText
 import KafkaWire
 import Rebalancing
 
@@ -43,7 +44,7 @@ struct Survey: Sendable {
     /// The active brokers without a remote store, if any topic is tiered.
     private(set) var storeless: Set<Int32> = []
     /// The racks of the brokers that accept replicas.
-    private(set) var receivingRacks: Set<[UInt8]> = []
+    private(set) var receivingRacks: Set<UTF8Key> = []
 
     /// - Parameter earlier: the `samples` of the previous survey.
     init(
@@ -73,7 +74,7 @@ struct Survey: Sendable {
             let lacking = image.brokers.ids(lacking: SupportedFeatures.tieredStorage)
             storeless = Set(lacking).intersection(load.brokers.keys)
         }
-        receivingRacks = Set(load.brokers.keys.filter(acceptsReplicas).compactMap(rack))
+        receivingRacks = Set(load.brokers.keys.filter(acceptsReplicas).compactMap(image.rack))
     }
 
     private mutating func add(
@@ -84,8 +85,7 @@ struct Survey: Sendable {
         let old = earlier[id]
         let sample = PartitionSample(id, leader: partition.leader, load, after: old)
         samples[id] = sample ?? old
-        let removing = partition.removingReplicas
-        let replicas = partition.replicas.filter { !removing.contains($0) }
+        let replicas = partition.targetReplicas
         var obstacle: Obstacle?
         if partition.isReassigning {
             obstacle = .moving
@@ -132,13 +132,10 @@ struct Survey: Sendable {
             && !storeless.contains(id)
     }
 
-    /// Returns a broker's rack as bytes.
-    func rack(of id: Int32) -> [UInt8]? { image.brokers[id]?.rack.map { Array($0.utf8) } }
-
     /// The brokers of `martlet.balance.leader.rack` that can lead; `nil` if there are none.
     var leading: Set<Int32>? {
         guard let name = settings.leaderRack else { return nil }
-        let ids = image.brokers.keys.filter { acceptsReplicas($0) && rack(of: $0) == name }
+        let ids = image.brokers.keys.filter { acceptsReplicas($0) && image.rack(of: $0) == name }
         return ids.isEmpty ? nil : Set(ids)
     }
 
@@ -161,4 +158,9 @@ struct Survey: Sendable {
 
     /// Returns the position of a partition in `partitions`.
     func position(of name: TopicPartition) -> Int { partitions.partitionPoint { $0.name < name } }
+}
+
+extension MetadataImage {
+    /// Returns the rack of a broker; `nil` if it has none, or is not registered.
+    func rack(of broker: Int32) -> UTF8Key? { brokers[broker]?.rack.map { UTF8Key($0) } }
 }

@@ -54,14 +54,9 @@ struct ClusterWatch: Sendable {
         if next != brokers { changeCount += 1 }
         brokers = next
         let count = state?.interventions ?? 0
-        let isIntervening = Self.operatorsMoves(in: image, state) > 0
+        let isIntervening = image.reassignmentCount(besides: state) > 0
         if isIntervening || count > interventions ?? count { lastIntervention = now }
         interventions = count
-    }
-
-    /// Returns the number of reassignments in progress that are not the balancer's.
-    static func operatorsMoves(in image: MetadataImage, _ state: BalancerState?) -> Int {
-        image.topics.leaders.reassigning - (state?.moves.count { $0.isRunning(in: image) } ?? 0)
     }
 
     /// Returns when an offline broker is replaced. The time of an outage does not count, so that

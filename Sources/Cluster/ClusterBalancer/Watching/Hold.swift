@@ -91,7 +91,7 @@ struct Clearance: Sendable {
     ) {
         let image = controller.image
         let offline = holders.filter {
-            image.brokers[$0]?.isActive != true && !settings.marked.contains($0)
+            !image.isActive($0) && !settings.marked.contains($0)
         }
         let outage = Self.outage(of: offline, image, settings)
         if outage != nil { watch.lastOutage = now }
@@ -116,7 +116,7 @@ struct Clearance: Sendable {
         of offline: [Int32], _ image: MetadataImage, _ settings: BalancerSettings
     ) -> Hold? {
         guard !offline.isEmpty, !PlantedBug.balancerIgnoredOutage.isPlanted else { return nil }
-        func rack(_ id: Int32) -> [UInt8]? { image.brokers[id]?.rack.map { Array($0.utf8) } }
+        let rack = image.rack(of:)
         let active = image.brokers.values.filter(\.isActive).map(\.id)
         let served = Set(active.map(rack))
         if let first = offline.first(where: { rack($0) != nil && !served.contains(rack($0)) }) {
@@ -135,7 +135,7 @@ struct Clearance: Sendable {
         func remaining(after event: Int64?) -> Int64? {
             event.map { $0 + settings.quietMs - now }.flatMap { $0 > 0 ? $0 : nil }
         }
-        let count = ClusterWatch.operatorsMoves(in: image, state)
+        let count = image.reassignmentCount(besides: state)
         if count > 0 { return .reassignments(count) }
         if let ms = remaining(after: watch.lastIntervention) {
             return .recentReassignment(endsIn: ms)

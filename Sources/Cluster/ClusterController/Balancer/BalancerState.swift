@@ -72,8 +72,7 @@ package struct BalancerMove: Equatable, Sendable {
     /// Returns whether the metadata shows this reassignment as in progress.
     package func isRunning(in image: MetadataImage) -> Bool {
         guard let current = image[partition], current.isReassigning else { return false }
-        let removing = current.removingReplicas
-        return current.replicas.filter { !removing.contains($0) } == to
+        return current.targetReplicas == to
     }
 }
 
@@ -145,6 +144,11 @@ extension MetadataImage {
     /// The metadata of a partition; `nil` once its topic is deleted.
     package subscript(partition: BalancedPartition) -> PartitionImage? {
         topics[partition.topicID]?[partition.index]
+    }
+
+    /// Returns the number of reassignments in progress that are not the balancer's.
+    package func reassignmentCount(besides state: BalancerState?) -> Int {
+        topics.leaders.reassigning - (state?.moves.count { $0.isRunning(in: self) } ?? 0)
     }
 
     /// The IDs in `martlet.balance.remove.brokers`.

@@ -129,9 +129,7 @@ extension Controller {
         guard configs.text(.martletBalance) ?? "on" == "on",
             configs.flagIfSet(.martletBalancePaused) != true,
             node(lacking: SupportedFeatures.balancer) == nil,
-            image.topics.leaders.reassigning
-                == state.moves.count(where: { $0.isRunning(in: image) }
-                )
+            image.reassignmentCount(besides: state) == 0
         else { return false }
         let offline = Set(image.brokers.values.lazy.filter { !$0.isActive }.map(\.id))
         let unexpected = offline.subtracting(gone).subtracting(image.brokersMarkedForRemoval)

@@ -101,7 +101,7 @@ extension Controller {
             return try cancelReassignment(of: partition, in: topic, rules)
         }
         try validateAssignment(replicas, replicationFactor: nil)
-        let current = partition.replicas.filter { !partition.removingReplicas.contains($0) }
+        let current = partition.targetReplicas
         if !mayResize, current.count != replicas.count {
             throw .init(
                 .invalidReplicationFactor,

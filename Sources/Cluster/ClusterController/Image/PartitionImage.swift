@@ -29,6 +29,11 @@ public struct PartitionImage: Equatable, Sendable {
     public var removingReplicas: [Int32] { lists.removing }
     /// The replicas that a reassignment is adding.
     public var addingReplicas: [Int32] { lists.adding }
+    /// The replicas once the reassignment in progress, if any, has completed.
+    package var targetReplicas: [Int32] {
+        let removing = removingReplicas
+        return replicas.filter { !removing.contains($0) }
+    }
     /// Eligible leader replicas: out of the ISR, yet known to hold all committed records (KIP-966).
     public var eligibleLeaderReplicas: [Int32] { lists.eligible.array }
     /// The partition's last leader, recorded when it becomes leaderless; otherwise empty (KIP-966).

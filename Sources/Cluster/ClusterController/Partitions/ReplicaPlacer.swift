@@ -203,5 +203,5 @@ extension MetadataImage {
     }
 
     /// Whether `broker` is registered, not fenced and not shutting down.
-    func isActive(_ broker: Int32) -> Bool { brokers[broker]?.isActive ?? false }
+    package func isActive(_ broker: Int32) -> Bool { brokers[broker]?.isActive ?? false }
 }

@@ -25,7 +25,7 @@ extension MetadataImage {
 
     /// Returns the broker whose verification is all that a partition's reassignment waits for.
     package func verifier(of partition: PartitionImage) -> Int32? {
-        let remaining = partition.replicas.filter { !partition.removingReplicas.contains($0) }
+        let remaining = partition.targetReplicas
         guard partition.isReassigning, partition.addingReplicas.isEmpty,
             remaining.allSatisfy(partition.isr.contains)
         else { return nil }

@@ -233,3 +233,14 @@ extension Controller {
         }
     }
 }
+
+extension DescribeConfigsRequest {
+    /// Creates a request to a broker for a `StatusKey`, whose `keys` include its arguments.
+    package init(status keys: [String], of broker: some CustomStringConvertible) {
+        self.init(resources: [
+            .init(
+                resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
+                configurationKeys: keys)
+        ])
+    }
+}

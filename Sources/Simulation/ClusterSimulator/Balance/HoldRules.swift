@@ -158,8 +158,3 @@ extension MetadataImage {
         holders.filter { brokers[$0]?.isActive != true && !brokersMarkedForRemoval.contains($0) }
     }
 }
-
-extension PartitionImage {
-    /// The replicas once the reassignment in progress has completed.
-    var targetReplicas: [Int32] { replicas.filter { !removingReplicas.contains($0) } }
-}
