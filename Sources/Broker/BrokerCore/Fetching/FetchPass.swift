@@ -124,6 +124,8 @@ extension FetchHandler {
                         to: replica, now: context.now)
                 }
                 fetch.records?.isThrottled = isThrottled
+                fetch.records?.isCatchUp =
+                    !replica.isInSync(broker) && !isWithdrawn(broker, from: replica)
                 if let records = fetch.records, records.byteCount > 0,
                     cell.repeatedFetches.record(broker, at: interest.fetchOffset),
                     let slice = records.slice

@@ -45,6 +45,9 @@ final class FetchedRecords {
     let aborted: [AbortedTransaction]
     /// Whether the records count against the replication throttle.
     var isThrottled = false
+    /// Whether they go to a follower that is catching up. It may be throttled, so the time until
+    /// its next fetch shows nothing about its speed.
+    var isCatchUp = false
     /// The partition that the records were read from; set for consumers only.
     var cell: PartitionCell?
 

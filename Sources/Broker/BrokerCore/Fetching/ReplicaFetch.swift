@@ -24,12 +24,8 @@ extension FetchHandler {
 
     /// Reports a follower's position to the leader replica. The caller holds the cell's lock.
     func report(_ fetch: FollowerFetch, to replica: PartitionReplica, now: ClockReading) {
-        let log = replica.log
         let broker = fetch.broker
-        let isWithdrawn =
-            !replica.isInSync(broker)
-            && log.topicID.flatMap { loop.view.image.topics[$0] }?[log.topicPartition.partition]?
-                .isWithdrawn(broker.rawValue) == true
+        let isWithdrawn = !replica.isInSync(broker) && isWithdrawn(broker, from: replica)
         // A replica that has withdrawn as unreachable returns once such a request reaches it.
         if isWithdrawn { loop.fetchers.contacts.send(to: broker, on: loop, now: now) }
         let progress = replica.followerFetched(
@@ -40,6 +36,12 @@ extension FetchHandler {
             durability: loop.view.settings.durability)
         if !progress.wakes.isEmpty { loop.emit(.wake(progress.wakes)) }
         if let proposal = progress.proposal { loop.emit(.isr([proposal])) }
+    }
+
+    /// Returns whether a follower has withdrawn from the replica's partition.
+    func isWithdrawn(_ broker: BrokerID, from replica: PartitionReplica) -> Bool {
+        let topic = replica.log.topicID.flatMap { loop.view.image.topics[$0] }
+        return topic?[replica.log.topicPartition.partition]?.isWithdrawn(broker.rawValue) == true
     }
 
     // MARK: Quiet polls (ADR 48)

@@ -179,8 +179,10 @@ struct FetchHandler {
     ) {
         if case .replica(let broker, _) = state.reader, results.bytes > 0 {
             countThrottled(results, now: context.now)
-            loop.view.withdrawals.contacts.recordSent(
-                bytes: results.bytes, to: broker, now: loop.meter.now / 1_000_000)
+            if results.served.contains(where: { !$0.isCatchUp }) {
+                loop.view.withdrawals.contacts.recordSent(
+                    bytes: results.bytes, to: broker, now: loop.meter.now / 1_000_000)
+            }
         }
         loop.traffic.countSent(results, toFollower: state.reader.isReplica)
         if let limit = state.limit {
