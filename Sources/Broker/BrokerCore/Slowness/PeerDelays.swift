@@ -9,8 +9,6 @@ import KafkaWire
 final class PeerDelays {
     private static let intervalMs: Int64 = 1000
     private static let timeoutMs: Int64 = 4000
-    /// The maximum number of requests of one check.
-    private static let maxRequests = 16
     /// How long another broker's request keeps this one measuring.
     private static let interestMs: Int64 = 5000
 
@@ -40,6 +38,7 @@ final class PeerDelays {
 
     private var peers: [Int32: Peer] = [:]
     private var requestedUntil = Int64.min
+    var credit = ReportCredit()
 
     /// Returns whether another broker has recently requested this one's report.
     func isRequested(now: Int64) -> Bool { now < requestedUntil }
@@ -88,32 +87,47 @@ final class PeerDelays {
     }
 
     /// Exchanges reports with those of `brokers` that have waited the longest for it.
-    func share(_ own: DelayReport, with brokers: Set<Int32>, on loop: BrokerLoop, now: Int64) {
+    func share(
+        _ own: DelayReport, with brokers: Set<Int32>, _ limit: SlownessLimit, on loop: BrokerLoop,
+        now: Int64
+    ) {
         let view = loop.view
         let due = brokers.map { (next: peers[$0]?.nextRequest ?? .min, id: $0) }.filter {
             $0.next <= now && view.isEligible(BrokerID($0.id))
                 && view.image.supportsWithdrawals(broker: $0.id)
         }
-        guard !due.isEmpty else { return }
+        let count = credit.take(due.count, now: now)
+        guard count > 0 else { return }
+        let node = view.settings.nodeID.rawValue
         let request = own.request(from: view.settings)
-        for (_, id) in due.sorted(by: { $0 < $1 }).prefix(Self.maxRequests) {
+        for (_, id) in due.sorted(by: { $0 < $1 }).prefix(count) {
             guard let endpoint = view.endpoint(of: BrokerID(id)) else { continue }
             peers[id, default: Peer()].nextRequest = .max
             loop.sendRequest(
                 BrokerID(id), at: endpoint, lane: .heartbeat, request,
                 versions: ReplicaFetcher.versions, timeoutMs: Self.timeoutMs
-            ) { [self] outcome, end in responded(id, outcome, sentAt: now, now: end.monotonicMs) }
+            ) { [self] outcome, end in
+                let report = responded(id, outcome, sentAt: now, now: end.monotonicMs)
+                if let report { credit.record(report, to: node, slowMs: limit.ms) }
+            }
         }
     }
 
-    private func responded(_ id: Int32, _ outcome: PeerOutcome, sentAt: Int64, now: Int64) {
+    /// Returns the peer's report; `nil` if the request has failed.
+    private func responded(_ id: Int32, _ outcome: PeerOutcome, sentAt: Int64, now: Int64)
+        -> DelayReport?
+    {
         peers[id]?.nextRequest = max(now, sentAt + Self.intervalMs)
         switch outcome.decoded(FetchResponse.self) {
         case .success(let response):
+            let report = DelayReport(response)
             peers[id]?.responses.add(now - sentAt, now: now)
-            peers[id]?.report = (DelayReport(response), now)
-        // The replica fetchers report a broken connection.
-        case .failure: peers[id]?.responses.add(Self.timeoutMs, now: now)
+            peers[id]?.report = (report, now)
+            return report
+        case .failure:
+            // The replica fetchers report a broken connection.
+            peers[id]?.responses.add(Self.timeoutMs, now: now)
+            return nil
         }
     }
 }

@@ -41,6 +41,11 @@ final class SlowReplicas {
     /// Whether any replica has a reason to withdraw.
     private var isWithdrawing = false
 
+    /// Records how late a check has started.
+    func recordCheck(lateByMs ms: Int64, now: Int64) {
+        peers.credit.recordCheck(lateByMs: ms, now: now)
+    }
+
     /// Measures and compares. Returns whether another check is needed even if no sync runs.
     func check(
         ended: [String: DelayTotals], agesMs: [String: Int64], on loop: BrokerLoop,
@@ -71,7 +76,7 @@ final class SlowReplicas {
             startComparison(own, limit, on: loop, at: time)
         }
         if limit.isEnforced, isAffected { partners.formUnion(compared) }
-        peers.share(own, with: partners, on: loop, now: now)
+        peers.share(own, with: partners, limit, on: loop, now: now)
         return isRequested || isSlow || !states.isEmpty || !partners.isEmpty || isComparing
     }
 

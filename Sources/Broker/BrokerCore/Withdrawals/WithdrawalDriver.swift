@@ -30,10 +30,11 @@ final class WithdrawalDriver: Resumable {
     }
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        // After a pause of the process, the other threads need time to finish their syncs.
-        let isLate = now.monotonicMs - (dueMs ?? now.monotonicMs) >= SyncMonitor.slowMs
+        let lateMs = now.monotonicMs - (dueMs ?? now.monotonicMs)
+        slowReplicas.recordCheck(lateByMs: lateMs, now: now.monotonicMs)
         dueMs = nil
-        hasSkippedCheck = isLate && !hasSkippedCheck
+        // After a pause of the process, the other threads need time to finish their syncs.
+        hasSkippedCheck = lateMs >= SyncMonitor.slowMs && !hasSkippedCheck
         guard !hasSkippedCheck else { return start(on: loop, now: now) }
         let isBusy = checkSyncs(on: loop, now: now)
         checkUnreachable(on: loop, now: now.monotonicMs)

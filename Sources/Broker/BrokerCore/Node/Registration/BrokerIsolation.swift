@@ -18,6 +18,10 @@ import KafkaWire
 final class BrokerIsolation {
     /// The interval between queries, and their timeout.
     private static let queryMs: Int64 = 1000
+    /// A query that outlasts its timeout shows that this process is short of CPU. The next one
+    /// waits for this multiple of the excess, up to the maximum (ADR 97).
+    private static let slowdownFactor: Int64 = 8
+    private static let maxSlowdownMs: Int64 = 10_000
     /// The unanswered queries after which a broker is cut off.
     private static let cutOffQueries = 2
     /// How long a broker that is cut off rejects clients, and the longest pause before it does so
@@ -86,10 +90,12 @@ final class BrokerIsolation {
         guard now >= nextAction, mayBeFencedUnknowingly else { return false }
         if redirectIfCutOff(now: now) { return true }
         nextQuery = now + Self.queryMs
-        let others = metadata.image.brokers.values.filter { $0.id != context.nodeID }
-        guard let witness = others.first(where: { $0.id > lastWitness }) ?? others.first else {
-            return false
-        }
+        let brokers = metadata.image.brokers.values
+        let node = context.nodeID
+        guard
+            let witness = brokers.first(where: { $0.id > lastWitness && $0.id != node })
+                ?? brokers.first(where: { $0.id != node })
+        else { return false }
         lastWitness = witness.id
         // The epoch of the features is the offset of the witness's metadata.
         query(witness, ApiVersionsRequest.ofMartlet) { [unowned self] in
@@ -145,7 +151,8 @@ final class BrokerIsolation {
             to: BrokerID(witness.id), at: PeerEndpoint(host: endpoint.host, port: endpoint.port),
             lane: .probe, request, timeoutMs: Self.queryMs
         ) { [unowned self] outcome in
-            nextQuery = next
+            let excessMs = max(0, context.clock().monotonicMs - next)
+            nextQuery = next + min(excessMs * Self.slowdownFactor, Self.maxSlowdownMs)
             switch outcome {
             // A closed port shows that the witness is down, and the network is not (ADR 11).
             case .answered, .failed(.refused): silentQueries = 0
