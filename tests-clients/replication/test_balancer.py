@@ -91,3 +91,16 @@ def test_a_partition_is_not_under_replicated_while_it_moves(new_cluster):
 
     wait_for(lambda: gauges()["reassigningpartitions"] == "1", "a move", 120, 0.2)
     assert gauges()["underreplicatedpartitions"] == "0"
+
+
+def test_a_manual_plan_avoids_marked_brokers(new_cluster):
+    cluster = new_cluster(roles=["broker,controller", "broker"], min_insync_replicas=1)
+    cluster.start(120)
+    martlet(cluster, "topics", "--create", "--topic", TOPIC, "--replica-assignment", "1,1,1,1")
+
+    def fill():
+        return martlet(cluster, "rebalance", "plan", "--fill", "2", check=False)
+
+    assert fill().returncode == 0
+    balancing.configure(cluster, remove_brokers=2)
+    wait_for(lambda: "marked for removal" in fill().stderr, "the rejection of the marked broker")

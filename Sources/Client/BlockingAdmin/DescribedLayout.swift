@@ -9,17 +9,19 @@ extension ClusterLayout {
     ///   - nodes: all registered brokers, including offline ones.
     ///   - disks: the log directories of the online brokers, by path.
     ///   - tails: the bytes that a new replica of each tiered partition copies.
+    ///   - marked: the brokers that are marked for removal, which receive no replicas.
     ///   - isMovable: which topics a plan may change.
     package init(
         _ nodes: [ClusterDescription.Node], disks: [BrokerID: [String: LogDirDescription]],
         topics: some Sequence<TopicDescription>, tails: [TopicPartition: Int64] = [:],
-        isMovable: (String) -> Bool = { _ in true }
+        marked: Set<Int32> = [], isMovable: (String) -> Bool = { _ in true }
     ) {
         var sizes: [TopicPartition: Int64] = [:]
         let brokers = nodes.map { node in
             var broker = LayoutBroker(id: node.id.rawValue, rack: node.rack)
             broker.takesReplicas = !node.isFenced
             if let found = disks[node.id] { Self.measure(Array(found.values), &broker, &sizes) }
+            if marked.contains(broker.id) { broker.takesReplicas = false }
             return broker
         }
         let partitions = topics.flatMap { topic in

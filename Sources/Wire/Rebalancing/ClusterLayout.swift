@@ -181,7 +181,7 @@ extension ClusterLayout {
         guard
             let broker = brokers.first(where: { goals.filled.contains($0.id) && !$0.takesReplicas })
         else { return nil }
-        return "Broker \(broker.id) cannot accept replicas: it is offline, or its log directories "
-            + "are cordoned."
+        return "Broker \(broker.id) cannot accept replicas: it is offline or marked for removal, "
+            + "or its log directories are cordoned."
     }
 }

@@ -9,6 +9,15 @@ extension Admin {
         try await balancerConfigs(at: try await activeBrokers()[0])
     }
 
+    /// Returns the brokers that are marked for removal; none if the user lacks DESCRIBE_CONFIGS,
+    /// which a reassignment does not require.
+    package func markedBrokers() async throws(ClientError) -> Set<Int32> {
+        do { return Set(try await balancerConfigs()?.marked ?? []) } catch {
+            guard error.kafkaError == .clusterAuthorizationFailed else { throw error }
+            return []
+        }
+    }
+
     /// Returns `balancerConfigs` with the status.
     ///
     /// - Throws: if no broker reports a status, and one that might could not be queried.

@@ -97,7 +97,8 @@ extension ConsoleAPI {
         let topics = try await admin.describeTopics(nil)
         return ClusterLayout(
             nodes, disks: try disks.mapValues { try $0.get() },
-            topics: try topics.values.map { try $0.get() }, tails: tails)
+            topics: try topics.values.map { try $0.get() }, tails: tails,
+            marked: try await admin.markedBrokers())
     }
 
     private static func row(_ holding: ClusterLayout.Holding?) -> JSONValue {

@@ -23,8 +23,8 @@ struct RebalanceQueries {
             "Topic '\($0)'"
         }
         return ClusterLayout(
-            nodes, disks: disks, topics: topics.values, tails: try tailBytes(), isMovable: isMovable
-        )
+            nodes, disks: disks, topics: topics.values, tails: try tailBytes(),
+            marked: try cluster.call { try await $0.markedBrokers() }, isMovable: isMovable)
     }
 
     /// Returns the bytes that a new replica of each tiered partition would copy.
