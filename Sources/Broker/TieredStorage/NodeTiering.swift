@@ -49,6 +49,7 @@ package final class NodeTiering {
         deletions = DeferredDeletions(context, uploads: uploads, backups: backups)
         points = RecoveryPoints(context, ownership: ownership, uploads: uploads)
         ownership.onChange = { [unowned self] in
+            context.metrics.hasWrongStore = ownership.conflict?.hasRival == false
             uploads.viewChanged()
             backups.viewChanged()
             points.viewChanged()

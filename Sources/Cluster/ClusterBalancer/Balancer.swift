@@ -50,6 +50,8 @@ struct Balancer {
     private(set) var queue = MoveQueue()
     private(set) var progress = MoveProgress()
     private(set) var problems: [BalancerStatus.Problem] = []
+    /// The overfull brokers that may still be freeing space, in ascending order.
+    private(set) var settling: [Int32] = []
     private var basis: Basis?
     /// The overfull brokers at the time of the plan.
     private var overfull: Set<Int32> = []
@@ -102,6 +104,7 @@ struct Balancer {
     ) {
         problems = proposal.problems
         self.overfull = Set(overfull)
+        settling = overfull.filter { lastRemovals[$0] != nil }
         basis = moment.basis
         // The last moves of the accepted plan are still in progress.
         if stage == .accepted, self.queue.isEmpty, proposal.goal == nil { return }

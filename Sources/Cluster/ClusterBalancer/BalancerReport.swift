@@ -65,6 +65,13 @@ extension Balancer {
             return (.moving, "Moving partitions to \(Self.purposes(active)).")
         }
         guard case .proposed(let due) = stage else { return (.waiting, "Examining the cluster.") }
+        if goal == nil, !settling.isEmpty {
+            return (
+                .waiting,
+                "A disk of \(Wording.brokers(settling)) is still more than "
+                    + "\(settings.diskPercent)% full. Waiting until the moved replicas are deleted."
+            )
+        }
         guard goal != nil else {
             return problems.isEmpty
                 ? (.idle, "No move would improve the balance.")
@@ -89,6 +96,17 @@ extension Balancer {
     /// Returns the purposes as one phrase.
     static func purposes(_ reasons: [MoveReason]) -> String {
         MoveReason.allCases.filter(reasons.contains).map(\.purpose).joined(separator: ", and to ")
+    }
+}
+
+extension BalancerStatus {
+    /// Replaces the activity, because the balancer's broker knows no active controller.
+    package mutating func blockWithoutController() {
+        activity = .blocked
+        explanation =
+            "Broker \(broker) cannot reach an active controller, so no move can start or end. "
+            + "Run martlet doctor."
+        secondsLeft = nil
     }
 }
 

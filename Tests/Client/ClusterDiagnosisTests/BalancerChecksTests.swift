@@ -124,6 +124,9 @@ extension ClusterSnapshot {
         #expect(first?.command == unregister)
         snapshot.now.partitions[Self.orders]?.replicas.append(4)
         #expect(first?.command == snapshot.balancerCommand)
+        #expect(first?.remedy?.contains("is not rebuilding its replicas") == true)
+        snapshot.balance("on", .moving, marked: "4")
+        #expect(first?.remedy?.contains("so wait until") == true)
         snapshot.balance("on", .waiting)
         #expect(first?.remedy?.contains("let the balancer rebuild") == true)
     }

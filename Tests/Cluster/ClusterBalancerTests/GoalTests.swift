@@ -122,6 +122,58 @@ import Testing
         #expect((9...10).contains(world.replicaCount(on: 2)))
     }
 
+    @Test func aDiskThatIsStillFreeingSpaceIsNotIdle() {
+        let world = World(
+            racks: flat, assignments: World.spread(30, over: 5), [".bytes.per.second": "\(1 << 36)"]
+        )
+        world.size = { _ in World.diskBytes / 100 }
+        world.otherBytes[2] = World.diskBytes * 70 / 100
+        world.run { world.replicaCount(on: 2) <= 10 && world.state?.moves == [] }
+        world.otherBytes[2] = World.diskBytes * 80 / 100
+        world.run(seconds: 3)
+        #expect(world.status?.activity == .waiting)
+        #expect(world.status?.explanation.contains("still more than 85% full") == true)
+    }
+
+    @Test func aBrokerWithAnotherRemoteStoreGetsNoReplicas() {
+        let world = World(racks: [nil, nil, nil], assignments: World.spread(12, over: 3))
+        var tiered = ConfigRecord(resourceType: ConfigResourceType.topic.rawValue)
+        tiered.resourceName = "t"
+        tiered.name = "remote.storage.enable"
+        tiered.value = "true"
+        world.append([.configRecord(tiered)])
+        world.withWrongStore = [4]
+        world.start(4)
+        world.settle()
+        #expect(world.replicaCount(on: 4) == 0)
+        #expect(
+            world.status?.problems.first?.text.hasPrefix("No replica moves to broker 4") == true)
+        world.withWrongStore = []
+        world.settle()
+        #expect(world.replicaCount(on: 4) == 9 && world.status?.problems == [])
+    }
+
+    @Test func aFailedDiskIsAProblemUntilItsBrokerIsMarked() throws {
+        let world = World(racks: [nil, nil, nil, nil], assignments: World.spread(8, over: 4))
+        var change = BrokerRegistrationChangeRecord(brokerID: 4)
+        change.brokerEpoch = try #require(world.image.brokers[4]).epoch
+        change.logDirs = [World.directory(of: 40)]
+        world.append([.brokerRegistrationChangeRecord(change)])
+        world.append(
+            world.partitions.filter { $0.hasReplica(on: 4) }.map { partition in
+                var record = PartitionChangeRecord(
+                    partitionID: partition.id, topicID: World.topicID)
+                record.isr = partition.isr.filter { $0 != 4 }
+                if partition.leader == 4 { record.leader = partition.replicas[1] }
+                return .partitionChangeRecord(record)
+            })
+        world.settle()
+        #expect(world.status?.problems.first?.text.hasPrefix("A log directory of broker 4") == true)
+        world.set(".remove.brokers", "4")
+        world.settle()
+        #expect(world.replicaCount(on: 4) == 0 && world.status?.problems == [])
+    }
+
     @Test func nearlyFullBrokersHandOverToNewOnesButNoneIsOverfilled() {
         let world = World(
             racks: [nil, nil, nil], assignments: World.spread(41, over: 3),

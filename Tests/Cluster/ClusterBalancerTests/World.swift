@@ -84,6 +84,7 @@ final class World {
     var otherBytes: [Int32: Int64] = [:]
     var damaged: [Int32: Set<Int32>] = [:]
     var silent: Set<Int32> = []
+    var withWrongStore: Set<Int32> = []
     /// The brokers' `slowedMicros` at the current throttle.
     var slowedMicros: (Int64) -> Int64? = { _ in nil }
 
@@ -137,6 +138,7 @@ final class World {
     private func load(of broker: Int32) -> BrokerLoad {
         var load = BrokerLoad()
         load.slowedMicros = slowedMicros(status?.bytesPerSecond ?? 0)
+        load.hasWrongStore = withWrongStore.contains(broker)
         load.directories = [
             .init(
                 id: Self.directory(of: broker), totalBytes: Self.diskBytes,
@@ -190,7 +192,8 @@ final class World {
         record.rack = rack ?? image.brokers[id]?.rack
         record.fenced = false
         record.logDirs = [Self.directory(of: id)]
-        if isMartlet { record.features = [.init(name: SupportedFeatures.balancer)] }
+        let features = [SupportedFeatures.balancer, SupportedFeatures.tieredStorage]
+        if isMartlet { record.features = features.map { .init(name: $0) } }
         hosts[id] = Host(self, id)
         append([.registerBrokerRecord(record)])
     }
@@ -262,6 +265,8 @@ final class World {
             written[partition.id, default: 0] += writes
             for broker in partition.replicas
             where !partition.isr.contains(broker) && image.isActive(broker) {
+                let directory = partition.directory(of: broker) ?? DirectoryID.unassigned
+                guard image.brokers[broker]?.isOnline(directory) == true else { continue }
                 if partition.addingReplicas.contains(broker) {
                     let rate =
                         moves.first { $0.partition.index == partition.id }?.bytesPerSecond ?? 0

@@ -147,6 +147,75 @@ import Testing
     }
 }
 
+/// Tests the requests for reports of a broker with 50 slow peers, which checks twice a second.
+@Suite struct ReportCreditTests {
+    /// Returns the requests in 20 s, if each gets `response` before the next check.
+    private func requests(lateByMs: Int64, response: DelayReport?) -> Int {
+        var credit = ReportCredit()
+        return stride(from: Int64(0), to: 20_000, by: 500).reduce(0) { sent, now in
+            credit.recordCheck(lateByMs: lateByMs, now: now)
+            let count = credit.take(50, now: now)
+            for _ in 0..<count { if let response { credit.record(response, to: 1, slowMs: 200) } }
+            return sent + count
+        }
+    }
+
+    @Test func aBrokerWithEnoughCpuIsNotLimited() {
+        #expect(requests(lateByMs: 5, response: nil) == 40 * ReportCredit.maxRequests)
+    }
+
+    @Test func aStarvedBrokerAmongHealthyOnesReachesThemAll() {
+        let healthy = DelayReport(diskMs: 2, brokerMs: [1: 900, 3: 4])
+        #expect(requests(lateByMs: 900, response: healthy) > 30 * ReportCredit.maxRequests)
+    }
+
+    @Test func aGeneralOverloadIsNotFed() {
+        for response in [nil, DelayReport(diskMs: 900), DelayReport(diskMs: 2, brokerMs: [3: 900])]
+        {
+            #expect(requests(lateByMs: 900, response: response) == 4)
+        }
+    }
+}
+
+/// Tests the balancer among the other mechanisms of three combined nodes.
+@Suite struct ThrottledMoveTests {
+    private let cluster: ScriptedCluster
+
+    /// Starts a slow move of a partition from broker 2 to broker 3.
+    init() throws {
+        cluster = try ScriptedCluster(configs: [
+            "martlet.balance": "on", "martlet.balance.interval.ms": "1000",
+            "martlet.balance.bytes.per.second": "100000",
+        ])
+        try cluster.create("t", [[1, 2]])
+        for _ in 0..<16 { try #require(try cluster.produce("t", bytes: 500_000) == 0) }
+        let mark = IncrementalAlterConfigsRequest(resources: [
+            .init(
+                resourceType: 4, resourceName: "",
+                configs: [.init(name: "martlet.balance.remove.brokers", value: "2")])
+        ])
+        try #require(try cluster.call(mark, version: 1, to: 1)?.responses[0].errorCode == 0)
+        try cluster.run(withinMs: 20_000) { cluster.partition("t")?.addingReplicas == [3] }
+    }
+
+    @Test func aThrottledReplicaOwesNoConfirmation() throws {
+        let contacts = try #require(cluster[1].process).view.withdrawals.contacts
+        for _ in 0..<5 {
+            cluster.run(ms: 2000)
+            #expect(contacts.takeConfirmations(now: cluster[1].now.monotonicMs).agesMs[3] == nil)
+        }
+        #expect(cluster.partition("t")?.addingReplicas == [3])
+    }
+
+    @Test func theBalancerIsBlockedWithoutAQuorum() throws {
+        var activity: String? { cluster[1].process?.view.balancerStatus?.activity.rawValue }
+        try cluster.run { activity == "moving" }
+        cluster[2].kill()
+        cluster[3].kill()
+        try cluster.run(withinMs: 20_000) { activity == "blocked" }
+    }
+}
+
 /// Tests controllers whose metadata disk is slow (ADR 72).
 @Suite struct SlowControllerTests {
     private let cluster: ScriptedCluster

@@ -60,13 +60,17 @@ extension BrokerView {
         guard image.balancingBroker == settings.nodeID.rawValue, !settings.isIsolated else {
             return nil
         }
-        return balancer?.board.status
+        var status = balancer?.board.status
+        // Without a controller, the metadata of the last round may be outdated.
+        if activeControllerID < 0, status?.activity != .paused { status?.blockWithoutController() }
+        return status
     }
 
     /// Returns this broker's report to the balancer. It blocks, because it measures the disks.
     func load(_ scope: BrokerLoad.Scope, nowMs: Int64) -> BrokerLoad {
         var load = BrokerLoad()
         load.slowedMicros = balancer?.board.slowedMicros(now: nowMs)
+        load.hasWrongStore = tieringMetrics?.hasWrongStore == true
         for status in directories.statuses() where status.totalBytes > 0 {
             guard let id = directoryIDs[status.path] else { continue }
             load.directories.append(

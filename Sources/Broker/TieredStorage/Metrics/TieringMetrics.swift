@@ -76,6 +76,7 @@ package final class TieringMetrics: @unchecked Sendable {
         var uploads = Slots()
         var downloads = Slots()
         var recoveryPoint: RecoveryPoints.Report?
+        var hasWrongStore = false
     }
 
     /// The number of measurements kept for each timer's quantiles.
@@ -106,6 +107,12 @@ package final class TieringMetrics: @unchecked Sendable {
 
     /// Sets the status of the recovery points. Pass `nil` unless this node takes them.
     func set(recoveryPoint: RecoveryPoints.Report?) { update { $0.recoveryPoint = recoveryPoint } }
+
+    /// Whether the last check found that this node's store is not the cluster's.
+    package internal(set) var hasWrongStore: Bool {
+        get { snapshot.hasWrongStore }
+        set { update { $0.hasWrongStore = newValue } }
+    }
 
     /// Records a duration in ms.
     ///

@@ -140,9 +140,13 @@ extension ClusterSnapshot {
                 : "unregister it if it is permanently lost; if it returns, the balancer fills it"
             finding.command = "\(unregister) \(connection)"
         } else if balancer.isOn, isMarked(id) {
+            let step =
+                isBalancerWorking
+                ? "so wait until the balancer has rebuilt its replicas on other brokers"
+                : "but the balancer is not rebuilding its replicas; remove the obstacle that its "
+                    + "status names, wait until the broker has no replicas"
             finding.remedy =
-                "it is marked for removal, so wait until the balancer has rebuilt its replicas on "
-                + "other brokers, and then unregister it (\(unregister))"
+                "it is marked for removal, \(step), and then unregister it (\(unregister))"
             finding.command = balancerCommand
         } else if balancer.isOn {
             finding.remedy =

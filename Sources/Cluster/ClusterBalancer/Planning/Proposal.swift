@@ -60,7 +60,7 @@ struct Proposal: Sendable {
     init(_ survey: Survey, _ scope: Scope) {
         let leaving = survey.settings.marked.union(scope.gone).intersection(survey.holders)
         let evacuation = Evacuation(of: leaving, survey)
-        problems = evacuation.problems + Self.problems(ofSettings: survey)
+        problems = evacuation.problems + Self.problems(ofBrokers: survey)
         if adopt(evacuation.moves, for: .evacuation) { return }
         let relief = DiskRelief(survey, except: scope.settling)
         problems += relief.problems
@@ -96,14 +96,23 @@ struct Proposal: Sendable {
         return thorough.isEmpty ? needed : thorough
     }
 
-    private static func problems(ofSettings survey: Survey) -> [BalancerStatus.Problem] {
+    private static func problems(ofBrokers survey: Survey) -> [BalancerStatus.Problem] {
         var problems: [BalancerStatus.Problem] = []
         let storeless = survey.storeless.sorted()
         if !storeless.isEmpty {
             problems.append(
                 .init(
                     "No replica moves to \(Wording.brokers(storeless)), because the cluster has "
-                        + "tiered topics. Set martlet.remote.storage there, and restart."))
+                        + "tiered topics, and their store is not available there. Set "
+                        + "martlet.remote.storage to the cluster's store, and restart."))
+        }
+        let failed = survey.withFailedDisk.subtracting(survey.settings.marked).sorted()
+        if !failed.isEmpty {
+            problems.append(
+                .init(
+                    "A log directory of \(Wording.brokers(failed)) has failed, and its replicas "
+                        + "are not rebuilt elsewhere. Replace the disk, or add the broker to "
+                        + "martlet.balance.remove.brokers."))
         }
         // Another kind of node sends no reports, and is a hold of its own.
         let silent = survey.silent.sorted().filter {

@@ -41,8 +41,10 @@ struct Survey: Sendable {
     private var incoming: [Int32: Int64] = [:]
     /// The active brokers that have not reported.
     let silent: Set<Int32>
-    /// The active brokers without a remote store, if any topic is tiered.
+    /// The active brokers without the cluster's remote store, if any topic is tiered.
     private(set) var storeless: Set<Int32> = []
+    /// The active brokers that have replicas in a failed log directory.
+    private(set) var withFailedDisk: Set<Int32> = []
     /// The racks of the brokers that accept replicas.
     private(set) var receivingRacks: Set<UTF8Key> = []
 
@@ -73,6 +75,7 @@ struct Survey: Sendable {
         if hasTieredTopics {
             let lacking = image.brokers.ids(lacking: SupportedFeatures.tieredStorage)
             storeless = Set(lacking).intersection(load.brokers.keys)
+                .union(load.brokers.filter(\.value.hasWrongStore).keys)
         }
         receivingRacks = Set(load.brokers.keys.filter(acceptsReplicas).compactMap(image.rack))
     }
@@ -86,6 +89,10 @@ struct Survey: Sendable {
         let sample = PartitionSample(id, leader: partition.leader, load, after: old)
         samples[id] = sample ?? old
         let replicas = partition.targetReplicas
+        if partition.isr.count < partition.replicas.count {
+            withFailedDisk.formUnion(
+                partition.replicas.filter { image.hasFailedDisk($0, under: partition) })
+        }
         var obstacle: Obstacle?
         if partition.isReassigning {
             obstacle = .moving
@@ -161,6 +168,14 @@ struct Survey: Sendable {
 }
 
 extension MetadataImage {
+    /// Returns whether an active broker's replica of a partition is in a failed log directory.
+    fileprivate func hasFailedDisk(_ id: Int32, under partition: PartitionImage) -> Bool {
+        guard let broker = brokers[id], broker.isActive, !partition.isWithdrawn(id),
+            let directory = partition.directory(of: id)
+        else { return false }
+        return !broker.isOnline(directory)
+    }
+
     /// Returns the rack of a broker; `nil` if it has none, or is not registered.
     func rack(of broker: Int32) -> UTF8Key? { brokers[broker]?.rack.map { UTF8Key($0) } }
 }

@@ -56,6 +56,8 @@ package struct BrokerLoad: Equatable, Sendable {
     package var directories: [Directory] = []
     /// The mean duration of produce requests in µs, if that is much longer than before the moves.
     package var slowedMicros: Int64?
+    /// Whether the broker's remote store is not that of the cluster.
+    package var hasWrongStore = false
     package var replicas: [BalancedPartition: Replica] = [:]
     /// The partitions whose replica here is damaged, or that are known to differ between replicas.
     package var damaged: Set<BalancedPartition> = []
@@ -73,6 +75,7 @@ package struct BrokerLoad: Equatable, Sendable {
         }
         let summary = JSONValue.members([
             "directories": .array(disks), "slowedMicros": slowedMicros.map { .integer($0) },
+            "hasWrongStore": .boolean(hasWrongStore),
         ])
         let counters = replicas.map {
             ($0.key, [$0.value.size, $0.value.bytesIn, $0.value.bytesOut])
@@ -106,6 +109,7 @@ package struct BrokerLoad: Equatable, Sendable {
             summary["directories"] != nil
         else { return nil }
         slowedMicros = summary.amount("slowedMicros")
+        hasWrongStore = summary.flag("hasWrongStore")
         for fields in summary.objects("directories") {
             guard let id = fields.id("id"), let total = fields.amount("totalBytes"), total > 0,
                 let usable = fields.amount("usableBytes")
