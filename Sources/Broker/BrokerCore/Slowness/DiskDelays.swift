@@ -46,9 +46,12 @@ final class DiskDelays {
     }
 
     /// Times the write of a checkpoint if nothing else syncs the disk.
-    func probeIfIdle(on loop: BrokerLoop, now: Int64) {
+    ///
+    /// - Parameter isStarved: whether the process is short of CPU. A probe then mostly measures
+    ///   that, and adds to it.
+    func probeIfIdle(isStarved: Bool, on loop: BrokerLoop, now: Int64) {
         // Past slowness must be disproved before it counts as persistent.
-        let idleMs = isSlow ? Self.idleMs / 4 : Self.idleMs
+        let idleMs = isStarved ? ReportCredit.periodMs : isSlow ? Self.idleMs / 4 : Self.idleMs
         guard probeStart == nil, runningMs == 0, !trend.hasSample(within: idleMs, now: now) else {
             return
         }

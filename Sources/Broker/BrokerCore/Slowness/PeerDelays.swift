@@ -65,6 +65,8 @@ final class PeerDelays {
         for (id, report) in view.withdrawals.delays.takeReceived() {
             peers[id, default: Peer()].report = (report, now)
             requestedUntil = now + Self.interestMs
+            // A starved broker would find every peer slow.
+            guard !credit.isStarved(now: now) else { continue }
             // A leader with several slow followers must know whether they are slow for each other.
             for (other, ms) in report.brokerMs where ms >= limit.ms {
                 peers[other, default: Peer()].measuredUntil = requestedUntil

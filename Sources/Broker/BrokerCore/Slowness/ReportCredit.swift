@@ -10,18 +10,26 @@ struct ReportCredit {
     /// The requests that each period allows without any evidence.
     static let requestsPerPeriod = 2
 
+    private var isLate = false
     private var starvedUntil = Int64.min
     private var nextPeriod = Int64.min
     private var credit = 0
 
     /// Records how late a check has started.
     mutating func recordCheck(lateByMs ms: Int64, now: Int64) {
-        if ms >= Self.lateMs { starvedUntil = now + Self.periodMs }
+        isLate = ms >= Self.lateMs
+        if isLate { starvedUntil = now + Self.periodMs }
     }
+
+    /// Returns whether a recent check was late.
+    func isStarved(now: Int64) -> Bool { now < starvedUntil }
+
+    /// Returns whether the current check is late and could request no report.
+    func isCheckFutile(now: Int64) -> Bool { isLate && credit == 0 && now < nextPeriod }
 
     /// Returns how many of `wanted` requests may be sent now, and counts them as sent.
     mutating func take(_ wanted: Int, now: Int64) -> Int {
-        guard now < starvedUntil else { return min(wanted, Self.maxRequests) }
+        guard isStarved(now: now) else { return min(wanted, Self.maxRequests) }
         if now >= nextPeriod {
             credit = Self.requestsPerPeriod
             nextPeriod = now + Self.periodMs

@@ -31,6 +31,8 @@ final class SlowReplicas {
 
     private var disks: [String: DiskDelays] = [:]
     private let peers = PeerDelays()
+    /// The report of the last complete check.
+    private var own = DelayReport()
     private var states: [ReplicaKey: State] = [:]
     /// The brokers that the replicas were last compared with, and when to compare again.
     private var compared: Set<Int32> = []
@@ -53,6 +55,12 @@ final class SlowReplicas {
     ) -> Bool {
         let now = time.monotonicMs
         let view = loop.view
+        guard !peers.credit.isCheckFutile(now: now) else {
+            view.withdrawals.delays.publish(own, now: now)
+            // In a general overload, the delays of single peers differ by chance.
+            states = states.filter { if case .withdrawing = $0.value { true } else { false } }
+            return true
+        }
         let limit = SlownessLimit(loop.view.controller.brokerConfigs)
         peers.observe(view, limit, now: now)
         let isRequested = peers.isRequested(now: now)
@@ -61,11 +69,11 @@ final class SlowReplicas {
             disks[path] = disk
             disk.observe(ageMs: agesMs[path] ?? 0, ended: ended[path], limit, on: loop, now: now)
             if isRequested || disk.isSlow || !states.isEmpty {
-                disk.probeIfIdle(on: loop, now: now)
+                disk.probeIfIdle(isStarved: peers.credit.isStarved(now: now), on: loop, now: now)
             }
         }
         view.syncs.persistentlySlow = Set(disks.filter(\.value.isPersistentlySlow).keys)
-        let own = report(view, now: now)
+        own = report(view, now: now)
         view.withdrawals.delays.publish(own, now: now)
         var partners = limit.isEnforced ? peers.suspects(limit, now: now) : []
         let isSlow = disks.values.contains(where: \.isSlow)
