@@ -169,6 +169,18 @@ import Testing
         #expect(requests(lateByMs: 900, response: healthy) > 30 * ReportCredit.maxRequests)
     }
 
+    @Test func onlyALateCheckWithoutCreditIsSkipped() {
+        var credit = ReportCredit()
+        credit.recordCheck(lateByMs: 900, now: 0)
+        #expect(!credit.isCheckFutile(now: 0))
+        let sent = credit.take(50, now: 0)
+        #expect(sent == 2)
+        credit.recordCheck(lateByMs: 900, now: 1000)
+        #expect(credit.isCheckFutile(now: 1000) && !credit.isCheckFutile(now: 10_000))
+        credit.recordCheck(lateByMs: 5, now: 1500)
+        #expect(!credit.isCheckFutile(now: 1500))
+    }
+
     @Test func aGeneralOverloadIsNotFed() {
         for response in [nil, DelayReport(diskMs: 900), DelayReport(diskMs: 2, brokerMs: [3: 900])]
         {
