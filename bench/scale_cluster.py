@@ -82,8 +82,10 @@ class LargeCluster:
         for index, node in enumerate(self.brokers):
             if node is not self.observer:
                 node.software = YieldingMartlet()
-            node.write_config(
-                {"martlet.admin.listener": f"127.0.0.1:{free_port()}", "broker.rack": f"rack-{index % RACKS}"})
+            node.write_config({
+                "martlet.admin.listener": f"127.0.0.1:{free_port()}", "broker.rack": f"rack-{index % RACKS}",
+                # After ten minutes, each broker would write a reserve file of 32 MiB into the shared memory.
+                "martlet.disk.min.free.bytes": 0})
         for node in self.cluster.nodes:
             node.format()
 
