@@ -56,18 +56,24 @@ def segment_paths(node: Node, partition: Partition) -> list[pathlib.Path]:
 def imbalance(cluster: Cluster, brokers: Iterable[int]) -> str:
     """Describes how the cluster differs from a balance over exactly these brokers; empty if it does not."""
     leaders = dict.fromkeys(brokers, 0)
-    sizes = dict.fromkeys(leaders, 0)
-    for partition, (leader, replicas, isr) in partitions(cluster).items():
+    placed = partitions(cluster)
+    for partition, (leader, replicas, isr) in placed.items():
         if len(replicas) != 3 or sorted(isr) != sorted(replicas) or not set(replicas) <= set(leaders):
             return f"{partition} is on {replicas}, with the ISR {isr}"
         leaders[leader] += 1
+    if is_uneven(leaders, slack=1):
+        return f"leaders: {leaders}"
+    # Listing the files delays the load's thread, so it comes last.
+    sizes = dict.fromkeys(leaders, 0)
+    for partition, (_, replicas, _) in placed.items():
         for broker in replicas:
             sizes[broker] += stored_bytes(cluster.node(broker), partition)
-    for name, loads, slack in [("leaders", leaders, 1), ("bytes", sizes, SLACK_BYTES)]:
-        mean = sum(loads.values()) / len(loads)
-        if any(abs(load - mean) >= mean * TOLERANCE + slack for load in loads.values()):
-            return f"{name}: {loads}"
-    return ""
+    return f"bytes: {sizes}" if is_uneven(sizes, SLACK_BYTES) else ""
+
+
+def is_uneven(loads: dict[int, int], slack: int) -> bool:
+    mean = sum(loads.values()) / len(loads)
+    return any(abs(load - mean) >= mean * TOLERANCE + slack for load in loads.values())
 
 
 def await_balance(cluster: Cluster, brokers: Iterable[int], seconds: float = 180) -> None:
