@@ -80,7 +80,8 @@ extension Controller {
         guard additional <= limit else {
             throw .init(.policyViolation, "Excessively large number of partitions per request.")
         }
-        guard let replicas = topic.partitions.first?.replicas.count else {
+        // Unlike in Kafka, the replicas that a reassignment is removing do not count.
+        guard let replicas = topic.partitions.first?.targetReplicas.count else {
             throw .init(
                 .unknownServerError,
                 "Invalid state: topic \(topic.name) appears to have no partitions.")
