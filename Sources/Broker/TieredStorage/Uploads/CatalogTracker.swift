@@ -157,8 +157,9 @@ final class CatalogTracker {
     private static func loss(_ cause: String, end: Offset) -> StoreError {
         StoreError(
             .notFound,
-            "\(cause); mount the store or restore its missing objects, or accept the loss by "
-                + "deleting the records before offset \(end) with martlet delete-records")
+            "\(cause); check that martlet.remote.storage is the same on all nodes, and mount the "
+                + "store or restore its missing objects. Only if no node can read them, accept the "
+                + "loss by deleting the records before offset \(end) with martlet delete-records")
     }
 
     private func empty(_ lineage: Lineage) -> Catalog {

@@ -27,7 +27,9 @@ struct RebalanceReport {
     /// A one-line summary of the changes and the data to copy.
     var summary: String {
         guard !plan.changes.isEmpty else {
-            return "Nothing to do: the cluster already meets the goals."
+            return plan.problems.isEmpty
+                ? "Nothing to do: the cluster already meets the goals."
+                : "Nothing to do: no move can meet the remaining goals."
         }
         let replicas = plan.changes.reduce(0) { $0 + $1.added.count }
         let bytes = plan.changes.reduce(Int64(0)) { $0 + $1.movedBytes }
