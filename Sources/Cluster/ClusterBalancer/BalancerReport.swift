@@ -100,7 +100,7 @@ extension Balancer {
 }
 
 extension BalancerStatus {
-    /// Replaces the activity, because the balancer's broker knows no active controller.
+    /// Replaces the activity, because the balancer's broker has lost its session.
     package mutating func blockWithoutController() {
         activity = .blocked
         explanation =

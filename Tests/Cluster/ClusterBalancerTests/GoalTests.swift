@@ -70,6 +70,16 @@ import Testing
             ])
     }
 
+    @Test func partitionsThatAreAddedDuringAMoveGetTheReplicationFactor() {
+        let world = World(racks: flat, assignments: [[1, 2, 3]], mode: "off")
+        world.reassign(0, to: [1, 4, 5])
+        var random = SplitMix64(seed: 1)
+        let request = CreatePartitionsRequest(topics: [.init(name: "t", count: 2, assignments: nil)]
+        )
+        world.apply(world.controller.createPartitions(request, using: &random))
+        #expect(world.assignments.map(\.count) == [5, 3])
+    }
+
     @Test func aMarkIsAvoidedButNeverPreventsATopic() throws {
         let world = World(racks: [nil, nil, nil], assignments: [], mode: "off")
         world.set(".remove.brokers", "3,33")
@@ -137,13 +147,10 @@ import Testing
 
     @Test func aBrokerWithAnotherRemoteStoreGetsNoReplicas() {
         let world = World(racks: [nil, nil, nil], assignments: World.spread(12, over: 3))
-        var tiered = ConfigRecord(resourceType: ConfigResourceType.topic.rawValue)
-        tiered.resourceName = "t"
-        tiered.name = "remote.storage.enable"
-        tiered.value = "true"
-        world.append([.configRecord(tiered)])
+        world.append([.configRecord(ConfigRecord(.topic("t"), "remote.storage.enable", "true"))])
+        for id: Int32 in 1...3 { world.start(id, hasStore: true) }
         world.withWrongStore = [4]
-        world.start(4)
+        world.start(4, hasStore: true)
         world.settle()
         #expect(world.replicaCount(on: 4) == 0)
         #expect(

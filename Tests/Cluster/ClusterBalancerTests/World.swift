@@ -186,13 +186,14 @@ final class World {
     }
 
     /// Starts or restarts a broker.
-    func start(_ id: Int32, rack: String? = nil, isMartlet: Bool = true) {
+    func start(_ id: Int32, rack: String? = nil, isMartlet: Bool = true, hasStore: Bool = false) {
         epoch += 1
         var record = RegisterBrokerRecord(brokerID: id, brokerEpoch: epoch)
         record.rack = rack ?? image.brokers[id]?.rack
         record.fenced = false
         record.logDirs = [Self.directory(of: id)]
-        let features = [SupportedFeatures.balancer, SupportedFeatures.tieredStorage]
+        let features =
+            [SupportedFeatures.balancer] + (hasStore ? [SupportedFeatures.tieredStorage] : [])
         if isMartlet { record.features = features.map { .init(name: $0) } }
         hosts[id] = Host(self, id)
         append([.registerBrokerRecord(record)])

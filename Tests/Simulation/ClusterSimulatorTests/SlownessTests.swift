@@ -220,7 +220,10 @@ import Testing
     }
 
     @Test func theBalancerIsBlockedWithoutAQuorum() throws {
-        var activity: String? { cluster[1].process?.view.balancerStatus?.activity.rawValue }
+        var activity: String? {
+            let node = cluster[1]
+            return node.process?.view.balancerStatus(nowMs: node.now.monotonicMs)?.activity.rawValue
+        }
         try cluster.run { activity == "moving" }
         cluster[2].kill()
         cluster[3].kill()

@@ -30,6 +30,7 @@ final class BalancerBoard: @unchecked Sendable {
     private let lock: any PartitionLock
     private var published: BalancerStatus?
     private var delays = ProduceDelays()
+    private var sessionEnd = Int64.max
     /// Limits the bytes that this broker fetches for the balancer's moves.
     let throttle: RateBucket
 
@@ -45,6 +46,12 @@ final class BalancerBoard: @unchecked Sendable {
         set { lock.locked { published = newValue } }
     }
 
+    /// See `BrokerHeartbeats.sessionEndMs`.
+    var sessionEndMs: Int64 {
+        get { lock.locked { sessionEnd } }
+        set { lock.locked { sessionEnd = newValue } }
+    }
+
     /// See `ProduceDelays.add`.
     func add(_ requests: Int, _ ms: Double, _ duringMoves: Bool, _ now: Int64) {
         lock.locked { delays.add(requests: requests, ms: ms, duringMoves: duringMoves, now: now) }
@@ -55,14 +62,16 @@ final class BalancerBoard: @unchecked Sendable {
 }
 
 extension BrokerView {
-    /// The balancer's status without `drainedBrokers`; `nil` unless this broker runs it.
-    package var balancerStatus: BalancerStatus? {
+    /// Returns the balancer's status without `drainedBrokers`; `nil` unless this broker runs it.
+    package func balancerStatus(nowMs: Int64) -> BalancerStatus? {
         guard image.balancingBroker == settings.nodeID.rawValue, !settings.isIsolated else {
             return nil
         }
         var status = balancer?.board.status
         // Without a controller, the metadata of the last round may be outdated.
-        if activeControllerID < 0, status?.activity != .paused { status?.blockWithoutController() }
+        if nowMs >= balancer?.board.sessionEndMs ?? .max, status?.activity != .paused {
+            status?.blockWithoutController()
+        }
         return status
     }
 

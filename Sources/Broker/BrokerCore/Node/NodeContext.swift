@@ -38,6 +38,7 @@ final class NodeContext {
     let environment: NodeEnvironment
     let directories: NodeDirectories
     let clock: @Sendable () -> ClockReading
+    let balancerBoard: BalancerBoard
     var random: SplitMix64
     /// The fatal error of this node, if any.
     private(set) var failure: String?
@@ -53,6 +54,7 @@ final class NodeContext {
         self.directories = directories
         self.random = random
         self.clock = clock
+        balancerBoard = BalancerBoard(makeLock: environment.makeLock)
     }
 
     /// `node.id`, as metadata records and requests hold it.

@@ -74,8 +74,8 @@ struct StatusRequest {
         case .recoveryPoint: entries = { [recoveryPointEntries] _ in recoveryPointEntries }
         case .link: entries = linkEntries
         case .balancer:
-            entries = { mayDescribe in
-                var status = view.balancerStatus
+            entries = { [nowMs = context.now.monotonicMs] mayDescribe in
+                var status = view.balancerStatus(nowMs: nowMs)
                 status?.hide(unless: mayDescribe)
                 status?.drainedBrokers = view.image.drainedBrokers
                 return status?.entries ?? []

@@ -34,7 +34,6 @@ final class ViewBuilder {
     private var linkBoard: LinkBoard?
     private var balancer: BalancerView?
     private var isBalancerOutdated = true
-    private lazy var balancerBoard = BalancerBoard(makeLock: context.environment.makeLock)
     /// The last reported `min.insync.replicas` that overrides the static one.
     private var reportedMinISR: Int64?
 
@@ -113,7 +112,7 @@ final class ViewBuilder {
             linkBoard = LinkBoard(lock: environment.makeLock())
         }
         if exchange(&isBalancerOutdated, with: false) {
-            balancer = BalancerView(metadata.controller) { balancerBoard }
+            balancer = BalancerView(metadata.controller) { context.balancerBoard }
         }
         return BrokerView(
             controller: metadata.controller, activeController: activeController,

@@ -32,7 +32,9 @@ final class BrokerHeartbeats {
     private(set) var lastContactMs = Int64.min
     /// From when the controller may have fenced this broker, in monotonic ms; `.max` until it is
     /// first unfenced.
-    private(set) var sessionEndMs = Int64.max
+    private(set) var sessionEndMs = Int64.max {
+        didSet { context.balancerBoard.sessionEndMs = sessionEndMs }
+    }
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica,
