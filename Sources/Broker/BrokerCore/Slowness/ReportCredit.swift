@@ -39,7 +39,7 @@ struct ReportCredit {
         return granted
     }
 
-    /// Records a peer's response. A peer that has just begun to measure may be asked again.
+    /// Records a peer's response. A peer that has just begun to measure may be queried again.
     mutating func record(_ report: DelayReport, to node: Int32, slowMs: Int64) {
         let isHealthy =
             report.diskMs ?? 0 < slowMs
