@@ -83,6 +83,12 @@ extension ClusterSnapshot {
         #expect(checks == ["out-of-sync"] && first?.subject == "broker 3")
     }
 
+    @Test mutating func anUnregisteredBrokerWithReplicasIsNamed() {
+        snapshot.now.partitions[Self.orders]?.replicas.append(4)
+        snapshot.before?.partitions[Self.orders]?.replicas.append(4)
+        #expect(checks == ["out-of-sync"] && first?.remedy?.contains("unregistered") == true)
+    }
+
     @Test mutating func byteSkewIsLeftToTheBalancer() {
         snapshot.addBroker(.reachable)
         for index in 0..<3 {

@@ -86,13 +86,18 @@ extension ClusterSnapshot {
             "; its fetches fail: \($0)"
         }
         let throttle = throttle(of: broker)
+        // Brokers before Kafka 4.0 omit fenced brokers too.
+        let advice =
+            self.broker(broker) == nil
+            ? "the cluster does not list this broker, so it is unregistered or offline; restart "
+                + "it, or move its replicas with martlet rebalance execute --drain \(broker)"
+            : "check the broker's log for the reason why it does not replicate"
         return Finding(
             subject: "broker \(broker)",
             cause: "\(Formatting.count(replicas.count, "replica")) out of sync for at least "
                 + "\(interval), \(Formatting.bytes(missing)) behind, including "
                 + "\(first.partition)\(reason ?? "")",
-            remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" }
-                ?? "check the broker's log for the reason why it does not replicate",
+            remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" } ?? advice,
             command: throttle.map { _ in
                 "martlet configs --alter --entity-type brokers --entity-name \(broker) "
                     + "--delete-config \(Self.throttleKey) \(connection)"
