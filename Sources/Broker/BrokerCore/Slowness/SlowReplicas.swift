@@ -19,6 +19,10 @@ final class SlowReplicas {
     private static let backlogFactor: Int64 = 5
     /// The rate to which comparisons are limited, so that many replicas do not occupy the loop.
     private static let replicasPerMs = 25
+    /// A comparison takes longer while the CPU is short. The next one waits for this multiple of
+    /// its duration, up to the maximum, so that comparisons do not prolong the shortage (ADR 97).
+    private static let slowdownFactor: Int64 = 25
+    private static let maxSlowdownMs = DelayTrend.persistenceMs / 2
     /// The units of `WorkBudget` that finding or comparing one replica takes.
     private static let replicaCost = 2
 
@@ -162,7 +166,9 @@ final class SlowReplicas {
             if !exchange(&isWithdrawing, with: true), !wasWithdrawing {
                 startIncident(verdict, on: loop, now: now)
             }
-        } then: { [self, unowned loop] _ in
+        } then: { [self, unowned loop] end in
+            let pauseMs = min((end.monotonicMs - now) * Self.slowdownFactor, Self.maxSlowdownMs)
+            nextComparison = max(nextComparison, end.monotonicMs + pauseMs)
             // These replicas have left the broker.
             for (key, state) in known {
                 states[key] = nil
