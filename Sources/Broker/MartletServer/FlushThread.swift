@@ -42,6 +42,7 @@ final class FlushThread: @unchecked Sendable {
     private let syncs: SyncMonitor
     private let concurrent = IOThreads(count: maxConcurrentFlushes, name: "sync")
     private let background = IOThreads(count: 2, name: "checkpoint")
+    private let yielding = IOThreads(count: 2, name: "catch-up")
     private let writer = IOThreads(count: 1, name: "writer")
     /// The background I/O on the devices of the segments and of the journal yields to these.
     private let segmentTurns: DiskTurns?
@@ -103,6 +104,7 @@ final class FlushThread: @unchecked Sendable {
         ended.unlock()
         concurrent.stop()
         background.stop()
+        yielding.stop()
         writer.stop()
     }
 
@@ -196,6 +198,7 @@ final class FlushThread: @unchecked Sendable {
     private func carryOut(_ effects: GroupCommit.Effects) {
         wake(effects.wakes)
         for cell in effects.concurrent { flushConcurrently(cell) }
+        for cell in effects.yielding { flushYielding(cell) }
         for cell in effects.background {
             background.submit { [self] state in if case .active = state { flush(cell) } }
         }
@@ -262,6 +265,16 @@ final class FlushThread: @unchecked Sendable {
             syncs.end(token, now: clock.monotonicNs)
             let isWanted = condition.withLock { jobs.removeValue(forKey: id) }
             if isWanted == true { request([(cell, .required)]) }
+        }
+    }
+
+    /// Its waits for turns are no sign of a slow disk, so `syncs` does not watch it.
+    private func flushYielding(_ cell: PartitionCell) {
+        yielding.submit { [self] state in
+            guard case .active = state else { return }
+            do throws(FileError) { wake(try cell.flushYielding(durability)) } catch {
+                failed(cell.logDirectory, error)
+            }
         }
     }
 

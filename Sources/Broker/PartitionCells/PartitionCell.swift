@@ -193,6 +193,14 @@ public final class PartitionCell: @unchecked Sendable {
         return locked(isWanted) ? try flush(durability, where: isWanted) : []
     }
 
+    /// Like `flush`, but lets the syncs that requests wait for go first.
+    package func flushYielding(_ durability: Durability) throws(FileError) -> [WaitTicket] {
+        try betweenFlushes { () throws(FileError) in
+            guard let ticket = locked({ $0.beginFlush() }) else { return [] }
+            return try completeFlush(ticket.run(yielding: true), durability: durability)
+        }
+    }
+
     /// Runs `body` while no flush of the log is in progress. If the directory were renamed and
     /// recreated during a flush, the flush would write to the new directory.
     package func betweenFlushes<R, Failure>(_ body: () throws(Failure) -> R) throws(Failure) -> R {

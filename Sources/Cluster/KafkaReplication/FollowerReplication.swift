@@ -46,6 +46,13 @@ extension PartitionReplica {
         held(durability) >= log.logEndOffset && !log.hasUnrecordedGaps
     }
 
+    /// Whether the follower is outside the ISR and lacks committed records, so that no producer
+    /// waits for its syncs. A change of role resets it.
+    package var isCatchingUp: Bool {
+        get { laggingRole != nil && laggingRole == role }
+        set { laggingRole = newValue ? role : nil }
+    }
+
     /// Appends batches fetched from the leader of `epoch`.
     ///
     /// Batches of a later epoch are skipped, because the leader's log may have changed since it

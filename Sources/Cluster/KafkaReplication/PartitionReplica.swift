@@ -50,6 +50,8 @@ public final class PartitionReplica {
     /// or has fetched from the leader without a divergence.
     var isCoveredByIsr = false
     var lastTruncation: LastTruncation?
+    /// The role in which this follower last found itself behind; see `isCatchingUp`.
+    var laggingRole: Role?
     /// The last high watermark that a leader, which may be this replica, had since the log opened.
     var leadersHighWatermark = Offset.zero
     /// On a leader, the offset below which a client may have been told that records are deleted.

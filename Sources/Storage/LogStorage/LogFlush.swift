@@ -14,6 +14,8 @@ public final class FlushTicket: Sendable {
     /// The log's count of directory entry changes when the ticket was created.
     let nameCount: Int
     let files: [any StorageFile]
+    /// The active segment's file, and the part of it that is not synced.
+    private let newest: (file: any StorageFile, positions: Range<Int>)?
     let snapshotWrites: [SnapshotWrite]
     let epochs: (path: String, text: String)?
     let start: RemoteStartFile.Change?
@@ -26,6 +28,7 @@ public final class FlushTicket: Sendable {
 
     init(
         endOffset: Offset, appendedBytes: Int, of log: LogIdentity, files: [any StorageFile],
+        newest: (file: any StorageFile, positions: Range<Int>)?,
         unsynced: UnsyncedFiles, snapshots: Set<Offset>, snapshotWrites: [SnapshotWrite],
         epochs: (path: String, text: String)?,
         start: RemoteStartFile.Change?, manifest: (directory: String, contents: LogManifest)?,
@@ -40,6 +43,7 @@ public final class FlushTicket: Sendable {
         self.snapshots = snapshots
         nameCount = unsynced.nameCount
         self.files = files
+        self.newest = newest
         self.snapshotWrites = snapshotWrites
         self.epochs = epochs
         self.start = start
@@ -58,8 +62,12 @@ public final class FlushTicket: Sendable {
 
     /// Syncs the files. Blocks, and needs no lock. Always pass the result to
     /// `PartitionLog.completeFlush`, even after a failure.
-    public func run() -> FlushResult {
+    public func run() -> FlushResult { run(yielding: false) }
+
+    /// - Parameter yielding: whether to let the syncs that requests wait for go first.
+    package func run(yielding: Bool) -> FlushResult {
         do throws(FileError) {
+            if yielding, failure == nil, let newest { try newest.file.writeBack(newest.positions) }
             try sync()
             return FlushResult(ticket: self, failure: nil)
         } catch {
@@ -120,8 +128,10 @@ extension PartitionLog {
     ) -> FlushTicket {
         let start =
             tier.isStartUnsynced ? tier.beginStartChange(to: startToStore, in: directory) : nil
+        let firstUnsynced = active.size - min(appendedBytes - journaled.flushedBytes, active.size)
         return FlushTicket(
             endOffset: logEndOffset, appendedBytes: appendedBytes, of: identity, files: files,
+            newest: active.log.map { ($0, firstUnsynced..<active.size) },
             unsynced: unsynced, snapshots: snapshots.unsynced, snapshotWrites: writes,
             epochs: epochs.isUnsynced ? (epochPath, epochs.cache.text) : nil, start: start,
             manifest: manifest.isUnsynced ? (directory, currentManifest) : nil,

@@ -242,19 +242,21 @@ final class PosixFile: DiscardableFile {
 
     func sync() throws(FileError) {
         dirty.withLock { $0 = DirtyRange() }
-        if isYielding.load(ordering: .relaxed) {
-            _ = try inTurns(0..<size) { chunk throws(FileError) in
-                let descriptor = number.load(ordering: .relaxed)
-                let result = retrying {
-                    mf_write_range(descriptor, Int64(chunk.lowerBound), chunk.count)
-                }
-                // Without the call, the sync writes everything at once.
-                guard result == 0 || errno == ENOSYS else { throw FileError.current("sync", path) }
-                return chunk.count
-            }
-        }
+        if isYielding.load(ordering: .relaxed) { try writeBack(0..<size) }
         guard retrying({ fdatasync(number.load(ordering: .relaxed)) }) == 0 else {
             throw FileError.current("sync", path)
+        }
+    }
+
+    func writeBack(_ positions: Range<Int>) throws(FileError) {
+        _ = try inTurns(positions) { chunk throws(FileError) in
+            let descriptor = number.load(ordering: .relaxed)
+            let result = retrying {
+                mf_write_range(descriptor, Int64(chunk.lowerBound), chunk.count)
+            }
+            // Without the call, the sync writes everything at once.
+            guard result == 0 || errno == ENOSYS else { throw FileError.current("sync", path) }
+            return chunk.count
         }
     }
 

@@ -25,6 +25,8 @@ struct FetchedPartition {
     var skipDeadline: Int64?
     /// Whether the replica was in the ISR when its fetch position was last read.
     var wasInSync = false
+    /// The replica's `isCatchingUp` at that time.
+    var wasCatchingUp = false
     /// Until when this leader's gaps need no `GapReview` (monotonic ms); `nil` before the first
     /// one, and once the replica has caught up.
     var acceptsGapsUntilMs: Int64?
@@ -94,6 +96,10 @@ struct FetchedPartition {
             var wakes = try replica.learn(
                 highWatermark: Offset(data.highWatermark),
                 logStartOffset: Offset(data.logStartOffset))
+            // Any other leader would leave an omitted partition waiting for the end of a poll.
+            replica.isCatchingUp =
+                !wasInSync && data.highWatermark > replica.log.logEndOffset.rawValue
+                && loop.view.image.supportsLongPolls(broker: leader.rawValue)
             wakes += loop.view.damage?.check(replica) ?? []
             if !wakes.isEmpty { loop.emit(.wake(wakes)) }
             return replica.position

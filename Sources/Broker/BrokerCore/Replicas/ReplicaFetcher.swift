@@ -19,8 +19,8 @@ import LogStorage
 /// so handles the second request after the first, and is never offered a `QuietPoll`.
 ///
 /// The leader treats the fetch offset as replicated, so in `flushed` mode the fetcher sends a
-/// request only after all appended records are synced, or omits the partitions of a slow disk. Used
-/// only on its event loop.
+/// request only after all appended records are synced, or omits the partitions that are catching
+/// up or on a slow disk. Used only on its event loop.
 final class ReplicaFetcher: Resumable {
     let id: FetcherID
     private var partitions: [ReplicaKey: FetchedPartition] = [:]
@@ -139,6 +139,7 @@ final class ReplicaFetcher: Resumable {
         }
         partition.fetchedBy = nil
         partition.wasInSync = replica.isInSync(loop.view.settings.nodeID)
+        partition.wasCatchingUp = replica.isCatchingUp
         let position = replica.fetchPosition(
             durability: loop.view.settings.durability, ticket: ticket)
         if let position {
@@ -211,7 +212,7 @@ final class ReplicaFetcher: Resumable {
     /// nothing to fetch. A second request may be in flight only to add partitions to an open
     /// session.
     private func step(on loop: BrokerLoop) {
-        guard unsynced.keys.allSatisfy({ watchdog.isSlow(partitions[$0]?.cell) }) else {
+        guard unsynced.keys.allSatisfy({ mayOmit(partitions[$0]) }) else {
             return watchdog.arm(for: self, on: loop)
         }
         guard !backoff.isActive, !partitions.isEmpty, received.isEmpty,
@@ -268,6 +269,11 @@ final class ReplicaFetcher: Resumable {
         ) { [weak self, unowned loop] outcome, now in
             self?.handleResponse(number, outcome, of: generation, now: now, on: loop)
         }
+    }
+
+    /// Returns whether the next request need not wait for the partition's sync.
+    private func mayOmit(_ partition: FetchedPartition?) -> Bool {
+        watchdog.isSlow(partition?.cell) || partition?.wasCatchingUp == true && !session.isFull
     }
 
     /// Whether a fetchable partition is missing from the in-flight request.

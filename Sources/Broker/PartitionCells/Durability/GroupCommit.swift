@@ -17,6 +17,8 @@ package final class GroupCommit {
         package var together: [PartitionCell] = []
         /// Partitions to flush at once on other threads, so that the journal does not wait.
         package var concurrent: [PartitionCell] = []
+        /// Followers that are catching up, to pass to `PartitionCell.flushYielding`.
+        package var yielding: [PartitionCell] = []
         /// Partitions to flush in the background. No request waits for them.
         package var background: [PartitionCell] = []
         /// Partitions whose writeback should start in the background. The caller may skip them.
@@ -101,11 +103,14 @@ package final class GroupCommit {
             defer { cell.leave() }
             let isHere = cell.isIn(directory)
             var hasLargePiece = false
-            switch isHere ? replica.stage(in: journal, isAlone: isAlone) : .ineligible {
+            let isAwaited = !replica.isCatchingUp
+            switch isHere && isAwaited ? replica.stage(in: journal, isAlone: isAlone) : .ineligible
+            {
             case .staged(let ticket):
                 staged.append((cell, ticket))
                 hasLargePiece = ticket.wantsWrite
             case .frameIsFull: break staging
+            case .ineligible where !isAwaited: effects.yielding.append(cell)
             case .ineligible where !isAlone: effects.concurrent.append(cell)
             case .bypassed where journal.isSaturated: effects.together.append(cell)
             case .ineligible, .bypassed: effects.inline.append(cell)

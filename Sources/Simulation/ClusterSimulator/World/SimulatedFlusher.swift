@@ -179,6 +179,11 @@ final class SimulatedFlusher {
     private func carryOut(_ effects: GroupCommit.Effects, stallUs: Int64 = 0) {
         wake(effects.wakes)
         flush(effects.inline + effects.together + effects.concurrent, stallUs: stallUs)
+        if !effects.yielding.isEmpty {
+            afterSync(stallUs: stallUs + world.draw(0...20_000)) { [self] in
+                flush(effects.yielding)
+            }
+        }
         guard !effects.background.isEmpty else { return }
         afterSync(stallUs: world.draw(0...500_000)) { [self] in flush(effects.background) }
     }

@@ -118,6 +118,9 @@ public protocol StorageFile: AnyObject, Sendable {
     func sync() throws(FileError)
     /// Starts writeback of unsynced bytes. This is a hint with no durability guarantee.
     func startWriting()
+    /// Writes these unsynced bytes to the disk as background work, which shortens the next `sync`.
+    /// Blocks. A failure counts as one of `sync`, which may not report it again.
+    func writeBack(_ positions: Range<Int>) throws(FileError)
     /// Hints that reads and writes should not use the page cache, and that they are aligned to 4096
     /// bytes in memory, position and size.
     func bypassCache()
@@ -136,6 +139,8 @@ extension StorageFile {
     public func bypassCache() {}
     /// Does nothing by default.
     public func yieldToSyncs() {}
+    /// Does nothing by default.
+    public func writeBack(_ positions: Range<Int>) throws(FileError) {}
 }
 
 extension FileSystem {

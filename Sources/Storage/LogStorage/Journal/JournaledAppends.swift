@@ -12,7 +12,7 @@ struct JournaledAppends {
     /// The bytes that are durable; `nil` if only a flush can establish that.
     private(set) var durableBytes: Int?
     /// The bytes that are synced in their segments.
-    private var flushedBytes = 0
+    private(set) var flushedBytes = 0
     /// Whether a ticket has requested a flush since the last one completed.
     private var hasRequestedFlush = false
 

@@ -73,6 +73,17 @@ import Testing
         #expect(highWatermarks == [2, 1, 2])
     }
 
+    @Test(arguments: [1, 500_000]) func followersThatCatchUpYield(bytes: Int) throws {
+        cells[1].locked { $0.isCatchingUp = true }
+        let effects = try stage(bytes: [1, bytes, 1])
+        #expect(effects.yielding.map(\.topicPartition.partition) == [1])
+        #expect(effects.concurrent.isEmpty && effects.inline.isEmpty)
+        _ = try commits.commit(now: 0)
+        #expect(highWatermarks == [2, 1, 2])
+        _ = try cells[1].flushYielding(.flushed)
+        #expect(highWatermarks == [2, 2, 2])
+    }
+
     @Test func largeAppendsAloneStayOnTheFlushThread() throws {
         #expect(try stage(bytes: [500_000, 500_000, 500_000]).inline.count == 3)
         #expect(commits.nextDue == nil)

@@ -23,6 +23,8 @@ final class ReplicaCluster {
         case request(from: Int32, to: Int32)
         case answer(from: Int32, to: Int32)
         case flush(Int32)
+        /// The flushes of followers that are catching up. They are queued only while it is cut.
+        case catchUp(Int32)
         case background(Int32)
         case metadata(Int32)
         /// The requests that a change of role wakes. They are queued only while this lane is cut.
@@ -331,6 +333,8 @@ final class ReplicaCluster {
             try answered(connection, TestNode.bytes(of: response), by: broker.id)
         case .close(let connection, let reason, _):
             Issue.record("connection \(connection) closed: \(reason)")
+        case .flush(let cell, _) where isCut(.catchUp(broker.id)) && cell.locked(\.isCatchingUp):
+            add(.catchUp(broker.id), of: broker.id) { [self] in flush(cell, of: $0) }
         case .flush(let cell, _): flush(cell, of: broker)
         case .wake(let tickets): broker.loop.woken(tickets, now: now)
         case .background(let job):
