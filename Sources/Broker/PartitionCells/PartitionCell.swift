@@ -166,12 +166,12 @@ public final class PartitionCell: @unchecked Sendable {
             if !cell.flushLock.tryEnter() {
                 skipped.append(cell)
             } else if let ticket = cell.locked({ $0.beginFlush() }) {
-                ticket.startWriting()
                 begun.append((cell, ticket))
             } else {
                 cell.flushLock.leave()
             }
         }
+        FlushTicket.startWriting(together: begun.map(\.ticket))
         // Once the last file is written, so are the others, and one write of the file system's own
         // log covers the sizes of all.
         for (cell, ticket) in begun.reversed() {

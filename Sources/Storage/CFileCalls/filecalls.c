@@ -33,6 +33,8 @@ void mf_start_writing(int file) {
     (void)sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
+int mf_write_file_system(int file) { return syncfs(file); }
+
 int mf_write_range(int file, int64_t position, size_t count) {
     unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     return sync_file_range(file, position, (off_t)count, flags);

@@ -60,6 +60,18 @@ public final class FlushTicket: Sendable {
         for file in files { file.startWriting() }
     }
 
+    /// Like `startWriting` for flushes on one volume, but may block.
+    ///
+    /// On XFS, the page at a file's former end and the new pages are two requests to the disk. The
+    /// kernel joins them only when it writes a whole volume (ADR 98).
+    package static func startWriting(together tickets: [FlushTicket]) {
+        if tickets.count >= minForVolume, tickets[0].files.first?.writeVolume() == true { return }
+        for ticket in tickets { ticket.startWriting() }
+    }
+
+    /// Fewer flushes do not reach a volume's limit on requests.
+    private static let minForVolume = 16
+
     /// Syncs the files. Blocks, and needs no lock. Always pass the result to
     /// `PartitionLog.completeFlush`, even after a failure.
     public func run() -> FlushResult { run(yielding: false) }

@@ -260,6 +260,10 @@ final class PosixFile: DiscardableFile {
         }
     }
 
+    func writeVolume() -> Bool {
+        DirtyPages.areFew && mf_write_file_system(number.load(ordering: .relaxed)) == 0
+    }
+
     func startWriting() {
         mf_start_writing(number.load(ordering: .relaxed))
     }

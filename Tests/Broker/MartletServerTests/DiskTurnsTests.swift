@@ -47,6 +47,17 @@ import Testing
             events.withLockedValue { $0 } == ["sync"] + chunks.flatMap { _ in ["begin", "end"] })
     }
 
+    @Test(arguments: [
+        ("Dirty:    6000 kB\nWriteback:  0 kB\nWritebackTmp: 99999 kB\n", true),
+        ("Dirty:   70000 kB\nWriteback:  0 kB\n", false),
+        ("Dirty:   40000 kB\nWriteback:  40000 kB\n", false),
+        ("Dirty: 99999999999999999999 kB\nWriteback: 0 kB\n", false),
+        ("Dirty:\nWriteback: 0 kB", false), ("", false),
+    ])
+    func volumeIsWrittenOnlyIfLittleIsDirty(report: String, isWritten: Bool) {
+        #expect(DirtyPages.areFew(in: report) == isWritten)
+    }
+
     @Test func hungSyncDoesNotStopBackgroundWork() {
         let turns = DiskTurns()
         turns.beginSync()

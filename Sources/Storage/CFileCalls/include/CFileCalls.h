@@ -15,6 +15,10 @@ void mf_start_writing(int file);
 // after an error, which a later sync of this descriptor does not report again.
 int mf_write_range(int file, int64_t position, size_t count);
 
+// Writes the dirty pages of the whole file system that holds a file, and waits for them. Returns -1
+// after an error, which the syncs of the affected files report too.
+int mf_write_file_system(int file);
+
 // Stops reads from updating the file's access time, if the process owns the file.
 void mf_skip_access_times(int file);
 

@@ -118,6 +118,9 @@ public protocol StorageFile: AnyObject, Sendable {
     func sync() throws(FileError)
     /// Starts writeback of unsynced bytes. This is a hint with no durability guarantee.
     func startWriting()
+    /// Writes the unsynced bytes of all files on this one's volume, unless they are many. Returns
+    /// whether it did. Blocks. This is a hint with no durability guarantee.
+    func writeVolume() -> Bool
     /// Writes these unsynced bytes to the disk as background work, which shortens the next `sync`.
     /// Blocks. A failure counts as one of `sync`, which may not report it again.
     func writeBack(_ positions: Range<Int>) throws(FileError)
@@ -139,6 +142,8 @@ extension StorageFile {
     public func bypassCache() {}
     /// Does nothing by default.
     public func yieldToSyncs() {}
+    /// Does nothing by default.
+    public func writeVolume() -> Bool { false }
     /// Does nothing by default.
     public func writeBack(_ positions: Range<Int>) throws(FileError) {}
 }
