@@ -33,9 +33,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding"
           description: >-
-            Effect: its partitions have moved to other leaders and have one replica fewer. Remedy: restart the
-            node or, if it is running, check its network path to the controller; if it is permanently lost, move
-            its replicas and unregister it.
+            Effect: its partitions have one replica fewer, and another leader if one is in sync. Remedy: restart
+            the node or, if it is running, check its network path to the controller; if it is permanently lost,
+            move its replicas and unregister it.
           condition: broker-away
           manual: docs/operations/running-a-cluster.md#when-a-node-dies
       - alert: KafkaBrokerFenced
@@ -45,9 +45,9 @@ groups:
         annotations:
           summary: "{{ $value }} brokers are fenced"
           description: >-
-            Effect: its partitions have moved to other leaders and have one replica fewer. Remedy: restart the
-            node or, if it is running, check its network path to the controller; if it is permanently lost, move
-            its replicas and unregister it.
+            Effect: its partitions have one replica fewer, and another leader if one is in sync. Remedy: restart
+            the node or, if it is running, check its network path to the controller; if it is permanently lost,
+            move its replicas and unregister it.
           condition: broker-away
           manual: docs/operations/running-a-cluster.md#when-a-node-dies
       - alert: KafkaOfflinePartitions
@@ -170,8 +170,9 @@ groups:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} may lack acknowledged records"
           description: >-
             Effect: replicas copy the records from their leaders, but a sole replica has lost them. Remedy:
-            check the disk, and produce any lost records again. Once the replicas are in sync, delete
-            martlet.journal.damaged-N from the log directory.
+            check the disk. Records after the damage are in martlet set-aside list; produce any others that are
+            missing again. Once the replicas are in sync, delete martlet.journal.damaged-N from the log
+            directory.
           condition: journal-damaged
           manual: docs/operations/journal.md#a-missing-or-damaged-journal
       - alert: KafkaStrayReplicas

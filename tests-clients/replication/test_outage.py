@@ -40,6 +40,8 @@ def damage(node, kind):
     # The journal would restore the records.
     (node.folder / "data/martlet.journal").unlink(missing_ok=True)
     shutil.rmtree(node.folder / "data/start-martlet-once-to-replay-its-journal", ignore_errors=True)
+    for mark in node.folder.glob("data/*/*.txnindex.cleaned"):
+        mark.unlink()
     for segment in list(node.folder.glob("data/t-*/*.log")):
         if kind == "directory":
             shutil.rmtree(segment.parent)

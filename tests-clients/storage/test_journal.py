@@ -43,6 +43,10 @@ def marker(node):
     return node.folder / "data/start-martlet-once-to-replay-its-journal"
 
 
+def marks(directory):
+    return list(directory.glob("*/09223372036854775807.txnindex.cleaned"))
+
+
 def value(partition, offset):
     return b"record %d of partition %d" % (offset, partition)
 
@@ -181,7 +185,7 @@ def test_a_clean_stop_leaves_no_journal(new_server):
     fill(node)
     assert journal(node).exists() and marker(node).is_dir()
     node.stop()
-    assert not journal(node).exists() and not marker(node).exists()
+    assert not journal(node).exists() and not marker(node).exists() and not marks(node.folder / "data")
     node.start()
     check_events(node)
 
@@ -274,7 +278,8 @@ def test_a_log_that_was_moved_away_from_its_journal_is_rejected(new_server, tmp_
     node.overrides["log.dirs"] = str(new)
     assert f"{new}/events-0 and of {PARTITIONS - 1} more are in the journal of {old}" in start_failure(node)
     if accepts_loss:
-        journal(node).unlink()
+        for path in [journal(node), *marks(new)]:
+            path.unlink()
     else:
         for path in logs:
             path.rename(old / path.name)
@@ -283,12 +288,54 @@ def test_a_log_that_was_moved_away_from_its_journal_is_rejected(new_server, tmp_
     check_events(node, WARM_UP if accepts_loss else ROUNDS)
 
 
+def test_logs_that_were_copied_without_their_journal_stay_offline(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    fill(node)
+    count = kill_before_the_segments_are_written(node)
+    copy = new_server("copy", **SETTINGS)
+    shutil.copytree(node.folder / "data", copy.folder / "data", ignore=shutil.ignore_patterns("*journal*"))
+    copy.start()
+    wait_for(lambda: "without the journal" in copy.output.read_text(), "report")
+    status = subprocess.run(
+        [BINARY, "scrub", "status", "--bootstrap-server", copy.bootstrap], capture_output=True, text=True, check=False)
+    assert status.returncode == 1 and "events-0" in status.stdout
+    assert len(marks(copy.folder / "data")) == PARTITIONS
+    copy.stop()
+    node.start()
+    node.stop()
+    for log in node.folder.glob("data/events-*"):
+        shutil.rmtree(copy.folder / "data" / log.name)
+        shutil.copytree(log, copy.folder / "data" / log.name)
+    copy.start()
+    check_events(copy, count)
+
+
+def test_the_journal_of_an_earlier_crash_is_rejected(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    fill(node)
+    node.kill()
+    earlier = journal(node).read_bytes()
+    node.start()
+    produce(node, range(ROUNDS, 2 * ROUNDS))
+    node.kill()
+    latest = journal(node).read_bytes()
+    journal(node).write_bytes(earlier)
+    assert "is another journal" in start_failure(node)
+    journal(node).write_bytes(latest)
+    node.start()
+    check_events(node, 2 * ROUNDS)
+
+
 def test_a_stop_keeps_a_journal_that_was_copied_in(new_server):
     node = new_server(**SETTINGS)
     node.start()
     lose_power(node, fill(node))
     away = journal(node).rename(node.folder / "away")
-    marker(node).rmdir()
+    shutil.rmtree(marker(node))
+    for path in marks(node.folder / "data"):
+        path.unlink()
     node.start()
     check_events(node, WARM_UP)
     away.rename(journal(node))

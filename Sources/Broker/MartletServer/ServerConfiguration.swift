@@ -223,7 +223,7 @@ extension NodeOptions {
             else {
                 throw NodeError(
                     "martlet.journal.dirs has \(place), which is not a writable directory; mount "
-                        + "its device, or create it")
+                        + "its device for writing, or create it, and check its permissions")
             }
             if place != directory { journalDirectories[directory] = place }
         }

@@ -41,7 +41,7 @@ public final class PartitionLog {
     package let ignoredFiles: [String]
     /// Distinguishes this log's flushes from those of another log of the same partition.
     let identity = LogIdentity()
-    let fileSystem: any FileSystem
+    package let fileSystem: any FileSystem
     let access = ReadAccess()
     /// The latest time passed to the log, in milliseconds since the epoch.
     private(set) var now: Int64

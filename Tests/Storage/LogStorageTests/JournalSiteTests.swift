@@ -56,12 +56,20 @@ import Testing
         #expect(try files.recoveredValues() == ["first", "a"])
     }
 
-    @Test func anotherJournalAtThePathIsAnError() throws {
-        let files = try killed(isElsewhere: true)
-        try files.remove(Self.elsewhere)
-        _ = try JournalFile(files.open(Self.elsewhere, .create), id: 5, chunkBytes: 8192)
+    @Test(arguments: [false, true]) func anotherJournalIsAnError(isElsewhere: Bool) throws {
+        let files = try killed(isElsewhere: isElsewhere)
+        let path = isElsewhere ? Self.elsewhere : JournaledLogs.path
+        try files.remove(path)
+        _ = try JournalFile(files.open(path, .create), id: 5, chunkBytes: 8192)
         let error = #expect(throws: LogDirectoryError.self) { try files.replayJournal() }
         #expect(error?.description.contains("is another journal") == true)
+    }
+
+    @Test func markerWithoutAnIDAcceptsTheJournal() throws {
+        let files = try killed(isElsewhere: false)
+        try files.removeTree(Self.marker)
+        try files.createDirectory(Self.marker)
+        #expect(try files.recoveredValues() == all)
     }
 
     @Test(arguments: [nil, elsewhere])
@@ -93,7 +101,8 @@ import Testing
         let error = #expect(throws: LogDirectoryError.self) {
             try JournalReplay.run(in: "/copy", among: [], elsewhere: Self.elsewhere, files)
         }
-        #expect(error?.description.contains("leave it as it is") == true)
+        let advice = hasPointer ? "leave it as it is" : "leave that file to the original"
+        #expect(error?.description.contains(advice) == true)
         #expect(try files.recoveredValues() == all)
     }
 

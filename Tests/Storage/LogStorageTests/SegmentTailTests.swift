@@ -26,7 +26,9 @@ import Testing
     }
 
     private func valuesInSegment() throws -> [String?] {
-        try JournaledLogs.open(node.files.afterKill()).values()
+        let left = node.files.afterKill()
+        try left.removeTree(JournalMark.path(in: node.log.directory))
+        return try JournaledLogs.open(left).values()
     }
 
     private func bytesInSegment() throws -> [UInt8] {

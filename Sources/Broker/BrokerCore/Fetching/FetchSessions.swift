@@ -163,16 +163,17 @@ struct FetchSessions {
     ) {
         // The checks of all sessions share one wakeup.
         let due = (now.monotonicMs / watchIdleMs + 1) * watchIdleMs
-        _ = delayed.whenWoken(orAt: due * 1_000_000) { [weak watch] loop, now in
-            if let watch { loop.fetchSessions.checkIdle(watch, now: now, &loop.delayed) }
+        // A weak reference would slow every retain and release of the watch.
+        watch.idleCheckMs = due
+        _ = delayed.whenWoken(orAt: due * 1_000_000) { [id = watch.session.id] loop, now in
+            loop.fetchSessions.checkIdle(id, due: due, now: now, &loop.delayed)
         }
     }
 
     private mutating func checkIdle(
-        _ watch: SessionWatch, now: ClockReading, _ delayed: inout DelayedRequests
+        _ id: Int32, due: Int64, now: ClockReading, _ delayed: inout DelayedRequests
     ) {
-        let id = watch.session.id
-        guard watches[id] === watch else { return }
+        guard let watch = watches[id], watch.idleCheckMs == due else { return }
         guard watch.isUsed || polls[id] != nil else { return endWatch(of: id, &delayed) }
         watch.isUsed = false
         Self.scheduleIdleCheck(of: watch, now: now, &delayed)

@@ -26,6 +26,8 @@ final class SessionWatch {
     private var sweptUntil: Int64 = 0
     /// Whether the session has received a Fetch request since the last idle check.
     var isUsed = true
+    /// When `isUsed` is next checked (monotonic ms).
+    var idleCheckMs: Int64 = 0
 
     /// Each partition of a follower's fetch session is read at least once in this many ms. This is
     /// only a safeguard, because every change that concerns a follower causes a wake.

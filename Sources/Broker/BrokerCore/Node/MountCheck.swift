@@ -180,7 +180,7 @@ struct MountCheck {
                 + "\(directory), which log.dirs no longer lists. No file was changed. Move the "
                 + "logs back, list \(directory) again, and start and stop the node before you "
                 + "move them. Only to continue without those records, delete "
-                + "\(directory)/\(Journal.fileName)")
+                + "\(directory)/\(Journal.fileName), and any \(JournalMark.path(in: "LOG"))")
     }
 
     private func reason(for directory: String) -> String {

@@ -28,11 +28,12 @@ final class DamageReports: @unchecked Sendable {
 
     /// Reports the findings from opening a log. The first view that has it starts the repairs.
     func opened(_ log: PartitionLog) {
-        if log.hadSetAside || log.setAside != nil { retained.track(log.directory) }
         if let found = log.setAside {
+            retained.track(log.directory, bytes: found.bytes)
             lock.locked { counts.bytes += found.bytes }
             report(NodeEvent(found))
         }
+        if log.hadSetAside { retained.track(log.directory) }
         for reason in log.ignoredFiles {
             report(.recovery(.fileIgnored(path: log.directory, reason: reason)))
         }
@@ -45,6 +46,7 @@ final class DamageReports: @unchecked Sendable {
             counts.damage += replay.damage?.frames ?? 0
             for files in replay.setAside { counts.bytes += files.bytes }
         }
+        for files in replay.setAside { retained.track(files.log, bytes: files.bytes) }
     }
 
     /// Reports `error` if it means damage. Returns the tickets to wake, which start the repair.

@@ -127,6 +127,13 @@ struct FetchedPartition {
     }
 }
 
+extension [ReplicaKey: FetchedPartition] {
+    /// In order of topic and partition.
+    var sortedKeys: [ReplicaKey] {
+        sorted { $0.value.cell.topicPartition < $1.value.cell.topicPartition }.map(\.key)
+    }
+}
+
 extension PartitionCell {
     /// The follower's next fetch offset, last epoch and log start offset, whether or not its
     /// records are synced to disk.

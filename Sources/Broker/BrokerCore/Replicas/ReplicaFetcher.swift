@@ -78,8 +78,8 @@ final class ReplicaFetcher: Resumable {
     /// that are new or have a new leader epoch, and drops those that are no longer assigned.
     func adopt(_ plan: FetcherPlan, changed: [ReplicaKey]?, on loop: BrokerLoop) {
         let (gone, new) = plan.difference(from: partitions, among: changed)
-        for key in Self.sorted(gone) { drop(key) }
-        for key in Self.sorted(new) {
+        for key in gone.sortedKeys { drop(key) }
+        for key in new.sortedKeys {
             partitions[key] = new[key]
             lags[key] = nil
             begin(key, on: loop)
@@ -188,7 +188,7 @@ final class ReplicaFetcher: Resumable {
         for key in ended.keys { backingOff[key] = nil }
         nextBackoffEnd = .max
         if let next = backingOff.values.min() { scheduleBackoffEnd(at: next, on: loop) }
-        for key in Self.sorted(partitions.filter { ended[$0.key] != nil }) {
+        for key in partitions.filter({ ended[$0.key] != nil }).sortedKeys {
             guard let partition = partitions[key], case .backingOff = partition.phase else {
                 continue
             }
@@ -227,7 +227,7 @@ final class ReplicaFetcher: Resumable {
         var items: [FetcherSession.Item] = []
         var gone: [ReplicaKey] = []
         let named = changed.takeAll()
-        for key in session.isFull ? Self.sorted(partitions) : named {
+        for key in session.isFull ? partitions.sortedKeys : named {
             guard let partition = partitions[key], case .ready(let position) = partition.phase
             else {
                 gone.append(key)
@@ -284,12 +284,6 @@ final class ReplicaFetcher: Resumable {
             }
             return !partition.isRequested
         }
-    }
-
-    /// In order of topic and partition.
-    private static func sorted(_ partitions: [ReplicaKey: FetchedPartition]) -> [ReplicaKey] {
-        partitions.sorted { $0.value.cell.topicPartition < $1.value.cell.topicPartition }
-            .map(\.key)
     }
 
     // MARK: Responses

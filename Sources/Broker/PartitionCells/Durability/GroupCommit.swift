@@ -50,6 +50,8 @@ package final class GroupCommit {
     private var dirtyIDs: Set<CellID> = []
     private var dirtySince: Int64 = 0
     private var lastCommit: Int64?
+    /// The partitions with a `JournalMark`, which must be removed before the journal is.
+    private var marked: [PartitionCell] = []
     /// The partitions of the running checkpoint.
     private var checkpointing: [PartitionCell]?
     private var fullPause: Int64 = 0
@@ -103,6 +105,7 @@ package final class GroupCommit {
             defer { cell.leave() }
             let isHere = cell.isIn(directory)
             var hasLargePiece = false
+            let wasMarked = replica.log.hasJournalMark
             let isAwaited = !replica.isCatchingUp
             switch isHere && isAwaited ? replica.stage(in: journal, isAlone: isAlone) : .ineligible
             {
@@ -115,6 +118,7 @@ package final class GroupCommit {
             case .bypassed where journal.isSaturated: effects.together.append(cell)
             case .ineligible, .bypassed: effects.inline.append(cell)
             }
+            if !wasMarked, replica.log.hasJournalMark { marked.append(cell) }
             if replica.log.holdsTail { writes.staged(cell, hasLargePiece: hasLargePiece, now: now) }
             round.removeFirst()
         }
@@ -225,11 +229,22 @@ package final class GroupCommit {
     /// The used fractions of the journal over which the pauses shrink from their full length to 0.
     private static let hurryUsage = 0.5...0.75
 
-    /// Starts a checkpoint if one is due, or removes a journal that is idle. The caller passes each
+    /// Starts a checkpoint if one is due. An idle journal gets one more, which removes its marks,
+    /// and is then removed itself. The caller passes each
     /// returned partition to `PartitionCell.checkpoint`, and calls `completeCheckpoint` only if all
     /// succeed. Nothing may be staged.
     package func beginCheckpoint(now: Int64) throws(FileError) -> [PartitionCell]? {
         guard let journal, let due = nextDue, due <= now else { return nil }
+        marked.removeAll { cell in
+            !dirtyIDs.contains(CellID(cell))
+                && cell.locked { !$0.log.hasJournalMark || !cell.isIn(directory) }
+        }
+        if dirty.isEmpty {
+            dirty = exchange(&marked, with: [])
+            for cell in dirty {
+                cell.locked { if cell.isIn(directory) { $0.log.expireJournalMark() } }
+            }
+        }
         guard !dirty.isEmpty else {
             lastCommit = now  // Schedules another attempt if this one fails.
             try journal.close()
@@ -258,7 +273,17 @@ extension PartitionCell {
         // A log is flushed before it leaves a directory.
         let wakes = try flush(.flushed) { _ in logDirectory == directory }
         try releaseJournalEntriesIfRetired(syncing: true)
+        try betweenFlushes { () throws(FileError) in
+            guard let (log, fileSystem) = try removeExpiredMark() else { return }
+            try fileSystem.syncDirectory(log)
+        }
         return wakes
+    }
+
+    private func removeExpiredMark() throws(FileError) -> (String, any FileSystem)? {
+        let log = enter().log
+        defer { leave() }
+        return try log.removeExpiredJournalMark().map { ($0, log.fileSystem) }
     }
 
     /// Flushes skip a retired log, but its directory may be kept as a stray.

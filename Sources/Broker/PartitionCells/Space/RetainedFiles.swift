@@ -29,8 +29,10 @@ package final class RetainedFiles: @unchecked Sendable {
     package init(lock: any PartitionLock) { self.lock = lock }
 
     /// Records a stray, or the directory of a log that may have set-aside directories.
-    package func track(_ path: String) {
-        lock.locked { entries[path, default: Entry()].measuredMs = nil }
+    ///
+    /// - Parameter bytes: the size to report until the first measurement.
+    package func track(_ path: String, bytes: Int = 0) {
+        lock.locked { entries[path, default: Entry(bytes: bytes)].measuredMs = nil }
     }
 
     /// Records the files with which a log directory shows that its journal was damaged.

@@ -7,6 +7,7 @@ extension ClusterSnapshot {
     func fencedBrokers() -> [Finding] {
         let fenced = brokers.filter { $0.reachability == .isOffline }
         let holders = fenced.isEmpty ? [] : replicaHolders
+        let leaderless = fenced.isEmpty ? [] : holdersOfLeaderless
         return fenced.map { broker in
             var finding = Finding(
                 subject: "broker \(broker.id)", cause: "the broker is registered, but fenced",
@@ -16,8 +17,19 @@ extension ClusterSnapshot {
                     + "(martlet cluster unregister --id \(broker.id))",
                 command: "martlet server --config server.properties")
             adviseForBalancer(&finding, fenced: broker.id, holders: holders)
+            if leaderless.contains(broker.id) {
+                finding.remedy? +=
+                    ". Keep its disks: it has replicas of partitions without a leader, and may "
+                    + "have the only copy of their newest records"
+            }
             return finding
         }
+    }
+
+    /// The brokers with a replica of a partition that has no leader.
+    private var holdersOfLeaderless: Set<Int32> {
+        let partitions = partitionsByTopic.lazy.flatMap(\.1).filter { $0.1.leader == nil }
+        return Set(partitions.flatMap(\.1.replicas))
     }
 
     func unresponsiveBrokers() -> [Finding] {

@@ -5,7 +5,7 @@ import KafkaWire
 /// Checks of topics and their replicas.
 extension ClusterSnapshot {
     /// The partitions of each topic, in order.
-    private var partitionsByTopic: [(topic: String, partitions: [(number: Int32, Partition)])] {
+    var partitionsByTopic: [(topic: String, partitions: [(number: Int32, Partition)])] {
         Dictionary(grouping: now.partitions, by: \.key.topic).sorted { $0.key < $1.key }.map {
             ($0.key, $0.value.map { ($0.key.partition, $0.value) }.sorted { $0.0 < $1.0 })
         }
@@ -15,18 +15,18 @@ extension ClusterSnapshot {
         partitionsByTopic.compactMap { topic, partitions in
             let orphans = partitions.filter { $0.1.leader == nil }
             guard let first = orphans.first else { return nil }
-            let holders = Set(orphans.flatMap(\.1.replicas)).sorted()
-            let allRun = holders.allSatisfy { broker($0)?.reachability == .reachable }
+            let stopped = Set(orphans.flatMap(\.1.replicas)).sorted()
+                .filter { broker($0)?.reachability != .reachable }
             return Finding(
                 subject: "topic \(topic)",
                 cause: "no leader for \(Formatting.count(orphans.count, "partition")) of "
                     + "\(partitions.count), starting with partition \(first.number)",
-                remedy: allRun
+                remedy: stopped.isEmpty
                     ? "all their brokers are running, so fix any failed log directory, and any log "
                         + "that martlet scrub status shows as offline. Only if the controller then "
                         + "still logs election-waiting, elect the most complete replica, which may "
                         + "lose records (martlet leader-election --election-type UNCLEAN)"
-                    : "start the brokers that hold their replicas: \(Formatting.list(holders))",
+                    : "start the brokers that hold their replicas: \(Formatting.list(stopped))",
                 command: "martlet topics --describe --unavailable-partitions \(connection)")
         }
     }

@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import KafkaWire
 import LogStorage
 import PartitionCells
@@ -273,9 +274,7 @@ final class SimulatedNode {
             fileSystem: disk, makeLock: { NoLock() },
             report: { event in
                 let node = node.value
-                if case .recovery(.journal(.damaged)) = event,
-                    !node.world.mayHaveWrongFiles(node.id)
-                {
+                if event.showsLostJournal, !node.world.mayHaveWrongFiles(node.id) {
                     node.world.violation("\(node.name) reports damage: \(event.words.text)")
                 }
                 if case .upload(.failed(let partition, let reason)) = event,
@@ -305,4 +304,12 @@ struct UncheckedReference<Value: AnyObject>: @unchecked Sendable {
     // `@unchecked Sendable` is safe because a simulation is single-threaded.
     unowned let value: Value
     init(_ value: Value) { self.value = value }
+}
+
+extension NodeEvent {
+    /// Whether it reports a damaged journal, or a log whose mark has outlived its journal.
+    fileprivate var showsLostJournal: Bool {
+        if case .recovery(.journal(.damaged)) = self { return true }
+        return words.text.contains("without the journal")
+    }
 }

@@ -40,6 +40,8 @@ package final class Journal {
     private var random: SplitMix64
     private var frame: JournalFrameWriter?
     private var file: JournalFile?
+    /// The contents of the logs' marks, while the file exists.
+    private var owner: [UInt8] = []
     /// Keeps a copy of the log directory from replaying a file that is elsewhere.
     private var lock: (any FileLock)?
     /// The first frame that the running checkpoint does not cover.
@@ -115,7 +117,9 @@ package final class Journal {
         let start = frame.count
         do throws(FileError) {
             if let ticket = try log.copy(pending, to: frame) {
-                if tails == nil { try log.writeDeferred() }
+                let mayKeepTail =
+                    try tails != nil && isOpen ? log.markAsJournaled(by: owner) : false
+                if !mayKeepTail { try log.writeDeferred() }
                 if log.tailBudget == nil { log.tailBudget = tails }
                 offeredBytes += pending.bytes
                 return .staged(ticket)
@@ -174,7 +178,8 @@ package final class Journal {
         }
         created.bypassCache()
         let file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
-        if site.isElsewhere || tails != nil { try site.mark(fileSystem) }
+        if site.isElsewhere || tails != nil { try site.mark(id, fileSystem) }
+        owner = JournalMark.owner(site.directory, fileSystem)
         return file
     }
 

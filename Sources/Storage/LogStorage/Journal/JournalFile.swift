@@ -5,6 +5,8 @@ import KafkaWire
 struct JournalFile {
     /// The largest number of zeros that are written ahead of small frames.
     static let maxFillBytes = 512 << 10
+    /// The first block records the last synced frame after this many further ones.
+    static let framesPerWitness: Int64 = 32
 
     private let file: any StorageFile
     let id: Int64
@@ -20,6 +22,8 @@ struct JournalFile {
     var firstLive: Int64 = 1
     /// The highest durable `firstLive`. Replay would report an overwritten later frame as damage.
     private var storedFirstLive: Int64 = 1
+    /// The sequence number in the first block.
+    private var witnessed: Int64 = 0
 
     /// - Parameter file: must be empty.
     init(_ file: any StorageFile, id: Int64, chunkBytes: Int) throws(FileError) {
@@ -37,7 +41,12 @@ struct JournalFile {
         _ frame: JournalFrameWriter, mayGrow: (_ toBytes: Int) -> Bool
     ) throws(FileError) -> Bool {
         let count = JournalFrame.padded(frame.count)
-        if count > free.count, try !switchChunk(mayGrow) { return false }
+        if count > free.count {
+            guard try switchChunk(mayGrow) else { return false }
+        } else if nextSequence - witnessed > Self.framesPerWitness {
+            // If this write is torn, the previous frame has what the block had.
+            try writeFirstBlock(firstLive: storedFirstLive)
+        }
         var filled = count
         if free.lowerBound + count > size, count < Self.maxFillBytes / 4 {
             filled = min(count + min(size, Self.maxFillBytes), free.count)
@@ -73,13 +82,18 @@ struct JournalFile {
         return true
     }
 
-    /// Writes a frame without entries to the first block, which is reserved for that.
     private mutating func storeFirstLive() throws(FileError) {
+        try writeFirstBlock(firstLive: firstLive)
+        try sync()
+    }
+
+    /// Writes a frame without entries to the block that is reserved for it. It has the number of
+    /// the last synced frame, so that replay notices a journal whose end is lost.
+    private mutating func writeFirstBlock(firstLive: Int64) throws(FileError) {
         let block = JournalFrame.blockBytes
+        witnessed = nextSequence - 1
         try JournalFrameWriter(capacity: block)
             .write(
-                fileID: id, sequence: firstLive - 1, firstLive: firstLive, size: block, to: file,
-                at: 0)
-        try sync()
+                fileID: id, sequence: witnessed, firstLive: firstLive, size: block, to: file, at: 0)
     }
 }

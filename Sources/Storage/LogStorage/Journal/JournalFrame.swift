@@ -98,6 +98,15 @@ package struct JournalFrame {
         return checksum == header.checksum ? (header.fileID, bytes) : nil
     }
 
+    /// Returns the sequence number that a damaged frame of this journal seems to have.
+    static func unverifiedSequence(_ bytes: [UInt8], fileID: Int64) -> Int64? {
+        guard header(bytes)?.fileID == fileID else { return nil }
+        // Bytes have no padding.
+        let span = unsafe bytes.span.bytes
+        var reader = WireReader(span.extracting(droppingFirst: versionPosition))
+        return (try? reader.readInt32()) == version ? try? reader.readInt64() : nil
+    }
+
     /// Parses the start of a frame, without verifying its checksum.
     static func header(_ bytes: [UInt8]) -> (checksum: UInt32, length: Int, fileID: Int64)? {
         // Bytes have no padding.

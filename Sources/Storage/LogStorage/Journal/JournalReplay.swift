@@ -52,9 +52,10 @@ package struct JournalReplay {
         }
         let path = found.site.path
         if let owner = found.foreign { throw foreign(path, of: owner) }
+        if found.isUnexpected { throw unexpected(found.site) }
         guard let size = try io({ () throws(FileError) in try fileSystem.status(path)?.size })
         else {
-            guard !found.isRequired else { throw lost(path) }
+            guard !found.isRequired else { throw lost(path, configured: elsewhere) }
             try io { () throws(FileError) in try found.site.remove(fileSystem) }
             return nil
         }
@@ -65,13 +66,15 @@ package struct JournalReplay {
             guard lock != nil else { throw foreign(path, of: "a running node") }
         }
         let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
-        let (positions, missing) = try liveFrames(in: file, size: size, found)
+        let survey = try JournalSurvey(file, size: size, found)
         var replay = JournalReplay(directories: [directory] + directories, fileSystem: fileSystem)
-        for position in positions {
+        for position in survey.positions {
             let frame = try Self.frame(at: position, of: file, path: path)
             try io { () throws(FileError) in try replay.apply(frame) }
         }
-        try io { () throws(FileError) in try replay.finish(found.site, missingFrames: missing) }
+        try io { () throws(FileError) in
+            try replay.finish(found.site, missingFrames: survey.missing)
+        }
         return replay.result
     }
 
@@ -94,7 +97,7 @@ package struct JournalReplay {
         let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
         var replay = JournalReplay(directories: directories, fileSystem: fileSystem)
         var logs: Set<String> = []
-        for position in try liveFrames(in: file, size: size, found).positions {
+        for position in try JournalSurvey(file, size: size, found).positions {
             for (entry, _) in try frame(at: position, of: file, path: path).entries {
                 let replica = try io { () throws(FileError) in
                     try replay.replica(of: entry.partition)
@@ -108,7 +111,7 @@ package struct JournalReplay {
         return logs.sorted()
     }
 
-    /// Reads a frame that `liveFrames` has found.
+    /// Reads a frame that a `JournalSurvey` has found.
     private static func frame(
         at position: Int, of file: any StorageFile, path: String
     ) throws(LogDirectoryError) -> JournalFrame {
@@ -125,11 +128,12 @@ package struct JournalReplay {
             + "acknowledged records"
     }
 
-    private static func lost(_ path: String) -> LogDirectoryError {
-        .inconsistent(
+    private static func lost(_ path: String, configured: String?) -> LogDirectoryError {
+        let other = configured.flatMap { $0 == path ? nil : ", or at \($0)" } ?? ""
+        return .inconsistent(
             "\(path) is missing, but the node did not stop cleanly. Mount the device that had it, "
-                + "or put the file back. Only if it is lost for good, put an empty file in its "
-                + "place: the node then starts without the last records, which only other "
+                + "or put the file back\(other). Only if it is lost for good, put an empty file in "
+                + "its place: the node then starts without the last records, which only other "
                 + "replicas can restore")
     }
 
@@ -140,40 +144,16 @@ package struct JournalReplay {
                 + "was copied with it")
     }
 
-    private static func io<T>(_ body: () throws(FileError) -> T) throws(LogDirectoryError) -> T {
-        do throws(FileError) { return try body() } catch { throw .io(error) }
+    private static func unexpected(_ site: JournalSite) -> LogDirectoryError {
+        .inconsistent(
+            "\(site.path) exists, but this log directory records no journal there. If the "
+                + "directory is a copy, leave that file to the original, and set "
+                + "martlet.journal.dirs to a directory of its own. If it is this directory's "
+                + "journal, which was lost and has been found, move it to \(site.ownPath)")
     }
 
-    /// Returns the positions of the frames that no checkpoint covers, oldest first, and the number
-    /// of such frames that are missing. A torn frame has no successor, so it does not count.
-    private static func liveFrames(
-        in file: any StorageFile, size: Int, _ found: JournalSite.Found
-    ) throws(LogDirectoryError) -> (positions: [Int], missing: Int) {
-        let path = found.site.path
-        var frames: [(sequence: Int64, position: Int)] = []
-        var position = 0
-        var firstLive = Int64(1)
-        var fileID: Int64?
-        while position < size {
-            let frame = try JournalFrame.read(at: position, of: file, fileID: fileID, path: path)
-            if let frame {
-                guard frame.fileID == found.id ?? frame.fileID else {
-                    throw .inconsistent(
-                        "\(path) is another journal than the one that this log directory needs; "
-                            + "leave it as it is. Set martlet.journal.dirs to a directory with the "
-                            + "right file, which a mount may have hidden")
-                }
-                fileID = frame.fileID
-                frames.append((frame.sequence, position))
-                firstLive = max(firstLive, frame.firstLive)
-            }
-            position += JournalFrame.padded(frame?.bytes.count ?? 1)
-        }
-        // The first block is synced before any other is written.
-        if frames.isEmpty, size > JournalFrame.blockBytes || found.isRequired { return ([], 1) }
-        let live = frames.filter { $0.sequence >= firstLive }.sorted(by: <)
-        let expected = live.last.map { Int($0.sequence - firstLive) + 1 } ?? 0
-        return (live.map(\.position), expected - Set(live.map(\.sequence)).count)
+    private static func io<T>(_ body: () throws(FileError) -> T) throws(LogDirectoryError) -> T {
+        do throws(FileError) { return try body() } catch { throw .io(error) }
     }
 
     private mutating func apply(_ frame: JournalFrame) throws(FileError) {
@@ -286,6 +266,7 @@ package struct JournalReplay {
         for parent in changed.sorted() { try fileSystem.syncDirectory(parent) }
         result.logs = Set(paths.map(SmallFile.parent)).count - setAside.count
         result.setAside = setAside.sorted { $0.key < $1.key }.compactMap(\.value.result)
+        try JournalMark.removeAll(of: site.directory, among: directories, fileSystem)
         guard missingFrames > 0 else { return try site.remove(fileSystem) }
         result.damage = (missingFrames, try site.keepAsDamaged(fileSystem))
     }

@@ -6,8 +6,8 @@ import KafkaWire
 /// Invariants: the marker exists only while the journal has a durable first block. A journal
 /// elsewhere exists only while the pointer does, so one without a pointer is another node's.
 package struct JournalSite {
-    /// An empty directory. Apache Kafka does not start beside one that is not a partition, and
-    /// prints its name.
+    /// A directory, in which an empty file is named after the journal's ID. Apache Kafka does not
+    /// start beside a directory that is not a partition, and prints its name.
     package static let markerName = "start-martlet-once-to-replay-its-journal"
     /// The start of the names with which a log directory records its damaged journals.
     package static let damagedPrefix = "\(Journal.fileName).damaged-"
@@ -31,7 +31,7 @@ package struct JournalSite {
     /// The journal in the log directory, or the pointer to it.
     var ownPath: String { SmallFile.path(directory, Journal.fileName) }
     var isElsewhere: Bool { path != ownPath }
-    private var markerPath: String { SmallFile.path(directory, Self.markerName) }
+    var markerPath: String { SmallFile.path(directory, Self.markerName) }
 
     // MARK: Creating and removing
 
@@ -42,9 +42,12 @@ package struct JournalSite {
         try SmallFile.replace(ownPath, with: pointer.encoded(), in: fileSystem)
     }
 
-    /// Durably records that the journal must exist.
-    func mark(_ fileSystem: any FileSystem) throws(FileError) {
+    /// Durably records that the journal with this ID must exist.
+    func mark(_ id: Int64, _ fileSystem: any FileSystem) throws(FileError) {
         try fileSystem.createDirectory(markerPath)
+        try fileSystem.open(SmallFile.path(markerPath, "\(UInt64(bitPattern: id))"), .create)
+            .close()
+        try fileSystem.syncDirectory(markerPath)
         if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
     }
 
@@ -96,10 +99,18 @@ package struct JournalSite {
         let site: JournalSite
         /// Whether the journal must exist, and must have an intact frame.
         let isRequired: Bool
-        /// The journal's ID, if a pointer has it.
+        /// The journal's ID, if a pointer or the marker has it.
         var id: Int64?
-        /// Why the file belongs to another log directory, if it does.
+        /// The other log directory to which the file belongs, if any.
         var foreign: String?
+        /// Whether the file is elsewhere, and the log directory has no record of it.
+        var isUnexpected = false
+    }
+
+    private func markedID(_ fileSystem: any FileSystem) throws(FileError) -> Int64? {
+        guard try fileSystem.status(markerPath)?.isDirectory == true else { return nil }
+        return try fileSystem.list(markerPath).compactMap { UInt64($0) }.first
+            .map { Int64(bitPattern: $0) }
     }
 
     /// Returns where the journal of `directory` is, if it has one. A file at the configured path
@@ -114,18 +125,18 @@ package struct JournalSite {
         // Martlet 0.2.0 replays a journal, but leaves its marker.
         let wasClean = try exists(SmallFile.path(directory, CleanShutdownFile.fileName))
         let isRequired = try exists(own.markerPath) && !wasClean
+        let id = try isRequired ? own.markedID(fileSystem) : nil
         let size = try fileSystem.status(own.path)?.size
         guard size ?? 0 <= JournalFrame.blockBytes else {
-            return Found(site: own, isRequired: isRequired)
+            return Found(site: own, isRequired: isRequired, id: id)
         }
         var present: String?
         if let configured, try exists(configured) { present = configured }
         guard size != nil, let pointer = try JournalPointer(in: fileSystem.open(own.path, .read))
         else {
-            let isForeign = present != nil && !isRequired
             return Found(
-                site: JournalSite(directory, elsewhere: present), isRequired: isRequired,
-                foreign: isForeign ? "another log directory with the same directory.id" : nil)
+                site: JournalSite(directory, elsewhere: present), isRequired: isRequired, id: id,
+                isUnexpected: present != nil && !isRequired)
         }
         let site = JournalSite(directory, elsewhere: present ?? pointer.path)
         var found = Found(site: site, isRequired: isRequired, id: pointer.id)

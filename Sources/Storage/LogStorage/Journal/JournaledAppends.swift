@@ -15,6 +15,7 @@ struct JournaledAppends {
     private(set) var flushedBytes = 0
     /// Whether a ticket has requested a flush since the last one completed.
     private var hasRequestedFlush = false
+    var mark = JournalMark.State.absent
 
     init(incarnation: Int64?) { self.incarnation = incarnation }
 
@@ -189,5 +190,9 @@ extension PartitionLog {
             try fileSystem.syncDirectory(directory)
         }
         journaled.releaseEntries()
+        guard isRetired else { return }
+        // A directory that is kept as a stray may be put back.
+        if syncing { try removeJournalMark() }
+        journaled.mark = .absent
     }
 }

@@ -122,6 +122,7 @@ extension PartitionLog {
                 try writeSnapshot(at: logEndOffset)
             }
             try flush()
+            try failingLog { () throws(FileError) in try removeJournalMark() }
         }
         closeIdleFiles()
         markFailed(

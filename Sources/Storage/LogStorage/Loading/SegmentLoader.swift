@@ -24,6 +24,7 @@ struct SegmentLoader {
     var ignoredFiles: [String] = []
     /// Why the leader epoch checkpoint cannot be parsed.
     var epochFault: String?
+    private static let journalMark = JournalMark.name.text
 
     /// Completes an interrupted repair or restart, and reads the epochs, `RemoteStartFile` and the
     /// manifest. Returns the names of the files in the directory, for `load`.
@@ -31,6 +32,14 @@ struct SegmentLoader {
         var names: [String]
         do throws(FileError) {
             names = try fileSystem.list(directory)
+        } catch {
+            throw .io(error)
+        }
+        guard !names.contains(Self.journalMark) else {
+            throw .corrupt(
+                "\(directory) was copied or moved without the journal that has its newest records")
+        }
+        do throws(FileError) {
             if names.contains(where: RepairCommit.isTrace) {
                 let commit = RepairCommit(directory: directory, fileSystem: fileSystem)
                 if let fault = try commit.recover(among: names) { ignoredFiles.append(fault) }

@@ -46,7 +46,7 @@ extension Condition {
                 ])),
         Condition(
             "broker-away", .critical, "a broker that is registered but fenced",
-            effect: "its partitions have moved to other leaders and have one replica fewer",
+            effect: "its partitions have one replica fewer, and another leader if one is in sync",
             remedy: "restart the node or, if it is running, check its network path to the "
                 + "controller; if it is permanently lost, move its replicas and unregister it",
             manual: "operations/running-a-cluster.md#when-a-node-dies",

@@ -44,8 +44,9 @@ extension Condition {
             "journal-damaged", .critical, "a journal that has lost acknowledged records",
             effect: "replicas copy the records from their leaders, but a sole replica has lost "
                 + "them",
-            remedy: "check the disk, and produce any lost records again. Once the replicas are in "
-                + "sync, delete martlet.journal.damaged-N from the log directory",
+            remedy: "check the disk. Records after the damage are in martlet set-aside list; "
+                + "produce any others that are missing again. Once the replicas are in sync, "
+                + "delete martlet.journal.damaged-N from the log directory",
             manual: "operations/journal.md#a-missing-or-damaged-journal",
             .fault(
                 events: ["journal-damaged"], metric: "martlet_log_directory_damaged_journals",

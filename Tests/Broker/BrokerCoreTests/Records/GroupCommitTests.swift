@@ -124,6 +124,7 @@ import Testing
 
     private func recordsInSegments() throws -> [Int64] {
         let left = files.afterKill()
+        for number in 0..<3 { try left.removeTree(JournalMark.path(in: "/d/t-\(number)")) }
         return try (0..<Int32(3)).map { try open($0, left).logEndOffset.rawValue }
     }
 
@@ -174,7 +175,9 @@ import Testing
         }
         #expect(skipped.isEmpty && highWatermarks == [10, 10, 10])
         #expect(commits.endRound(began: now, now: now + 8_000_000) == 4_000_000)
-        #expect(try open(2, files.afterPowerCut()).logEndOffset == Offset(10))
+        let left = files.afterPowerCut()
+        try left.removeTree(JournalMark.path(in: "/d/t-2"))
+        #expect(try open(2, left).logEndOffset == Offset(10))
     }
 
     @Test func newEpochIsFlushedOnceInTheBackground() throws {
@@ -199,6 +202,24 @@ import Testing
         let left = files.afterPowerCut()
         #expect(try left.status("/d/martlet.journal") == nil)
         #expect(try (0..<Int32(3)).map { try open($0, left).logEndOffset.rawValue } == [2, 2, 2])
+    }
+
+    @Test func idleJournalOutlivesItsMarks() throws {
+        for ms in [0, 10] as [Int64] { _ = try writes(after: [1, 1, 1], atMs: ms) }
+        for number in 0..<3 { try files.syncDirectory("/d/t-\(number)") }
+        for (now, hasMarks) in [(2 * Self.interval, true), (3 * Self.interval, false)] {
+            for cell in try #require(try commits.beginCheckpoint(now: now)) {
+                _ = try cell.checkpoint(in: "/d")
+            }
+            commits.completeCheckpoint()
+            let left = files.afterPowerCut()
+            #expect(try (left.status(JournalMark.path(in: "/d/t-1")) != nil) == hasMarks)
+            #expect(try left.status("/d/martlet.journal") != nil)
+        }
+        #expect(try commits.beginCheckpoint(now: 3 * Self.interval) == nil)
+        let left = files.afterPowerCut()
+        #expect(try left.status("/d/martlet.journal") == nil)
+        #expect(try (0..<Int32(3)).map { try open($0, left).logEndOffset.rawValue } == [3, 3, 3])
     }
 
     @Test func failedSegmentSyncKeepsTheJournal() throws {

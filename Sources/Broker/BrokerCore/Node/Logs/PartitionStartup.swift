@@ -58,7 +58,7 @@ final class PartitionStartup {
         return opens
     }
 
-    private var withheld: WithheldLogs {
+    var withheld: WithheldLogs {
         WithheldLogs(context: context, damage: logs.table.damage, removals: removals)
     }
 

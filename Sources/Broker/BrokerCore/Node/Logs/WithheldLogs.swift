@@ -19,6 +19,8 @@ struct WithheldLogs {
         case damagedTopicID
         /// `log.dirs` no longer lists the log's directory.
         case unlisted
+        /// The log has a `JournalMark` that no replay has removed.
+        case separatedFromJournal
 
         fileprivate func describe(_ plan: PlannedOpen) -> (reason: String, remedy: String) {
             switch self {
@@ -40,8 +42,21 @@ struct WithheldLogs {
                         + "newest records, move \(plan.load.path) into a listed one. To continue "
                         + "without its records, delete it or unmount its disk"
                 )
+            case .separatedFromJournal:
+                (
+                    "\(plan.load.path) was copied or moved without the journal that has its "
+                        + "newest records",
+                    "copy the log again, after a node has started and stopped on the original log "
+                        + "directory. Only to continue without those records, delete "
+                        + JournalMark.path(in: plan.load.path)
+                )
             }
         }
+    }
+
+    /// Returns whether a log has a `JournalMark`. After an error, its directory fails instead.
+    func lacksJournal(_ plan: PlannedOpen) -> Bool {
+        (try? context.fileSystem.status(JournalMark.path(in: plan.load.path))) != nil
     }
 
     /// Keeps a log closed, and shows it as a blocked repair.
