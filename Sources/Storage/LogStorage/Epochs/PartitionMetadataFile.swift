@@ -7,13 +7,21 @@ public import KafkaWire
 public enum PartitionMetadataFile {
     public static let fileName = "partition.metadata"
 
-    static func encode(_ topicID: KafkaUUID) -> [UInt8] {
-        Array("version: 0\ntopic_id: \(topicID)".utf8)
-    }
+    /// What Martlet and Apache Kafka write before the ID.
+    private static let usualStart = Array("version: 0\ntopic_id: ".utf8)
+
+    static func encode(_ topicID: KafkaUUID) -> [UInt8] { usualStart + topicID.description.utf8 }
 
     /// Parses the topic ID from the file's bytes. Like Kafka, it accepts versions above 0 to allow
     /// downgrades.
     static func decode(_ bytes: [UInt8], _ path: String) throws(LogError) -> KafkaUUID {
+        // Parsing the lines would take a seventh of a start with many partitions.
+        if bytes.starts(with: usualStart),
+            let id = KafkaUUID(String(decoding: bytes[usualStart.count...], as: UTF8.self)),
+            id != .zero
+        {
+            return id
+        }
         var values: [Substring: (text: String, line: Int)] = [:]
         for (index, line) in String(fileBytes: bytes).textLines.enumerated() {
             let text = line.filter { $0 != " " && $0 != "\t" }

@@ -50,16 +50,15 @@ public struct SegmentFileName: Equatable, Sendable {
 
     /// Parses a file name. Returns `nil` if it is not the name of a segment file.
     public init?(_ name: String) {
-        guard let dot = name.firstIndex(of: "."), let offset = Int64(name[..<dot]), offset >= 0
+        guard let dot = name.utf8.firstIndex(of: UInt8(ascii: ".")),
+            let offset = Int64(Substring(name.utf8[..<dot])), offset >= 0,
+            let (kind, state) = Self.suffixes[String(Substring(name.utf8[dot...]))]
         else { return nil }
-        let rest = name[dot...]
-        for kind in SegmentFileKind.allCases where rest.hasPrefix(kind.rawValue) {
-            guard let state = State(rawValue: String(rest.dropFirst(kind.rawValue.count))) else {
-                continue
-            }
-            self.init(baseOffset: Offset(offset), kind: kind, state: state)
-            return
-        }
-        return nil
+        self.init(baseOffset: Offset(offset), kind: kind, state: state)
     }
+
+    private static let suffixes = Dictionary(
+        uniqueKeysWithValues: SegmentFileKind.allCases.flatMap { kind in
+            State.allCases.map { (kind.rawValue + $0.rawValue, (kind, $0)) }
+        })
 }
