@@ -375,7 +375,8 @@ def test_a_damaged_journal_is_logged_counted_and_kept(new_server):
     journal(node).write_bytes(damaged)
     node.start()
     check_events(node, ROUNDS - 2)
-    assert re.search(r"^martlet_log_damage_errors_total 1$", prometheus.get(port, "/metrics")[2], re.MULTILINE)
+    errors = 1 + node.output.read_text().count("checkpointed high watermark")
+    assert f"\nmartlet_log_damage_errors_total {errors}\n" in prometheus.get(port, "/metrics")[2]
     node.stop()
     kept = node.folder / "data/martlet.journal.damaged-1"
     assert re.search(f" error .*damaged.*{re.escape(str(kept))}", node.output.read_text())
@@ -383,6 +384,17 @@ def test_a_damaged_journal_is_logged_counted_and_kept(new_server):
     for partition in range(PARTITIONS):
         (later,) = node.folder.glob(f"data/events-{partition}/set-aside-*/*.log")
         assert value(partition, ROUNDS - 1) in later.read_bytes()
+
+
+def test_a_missing_sole_replica_is_counted_as_damage(new_server):
+    port = free_port()
+    node = new_server(martlet_admin_listener=f"127.0.0.1:{port}", **SETTINGS)
+    node.start()
+    fill(node)
+    node.stop()
+    shutil.rmtree(node.folder / "data/events-1")
+    node.start()
+    assert "\nmartlet_log_damage_errors_total 1\n" in prometheus.get(port, "/metrics")[2]
 
 
 def test_a_damaged_journal_is_reported_after_every_restart(new_server):

@@ -49,6 +49,9 @@ final class DamageReports: @unchecked Sendable {
         for files in replay.setAside { retained.track(files.log, bytes: files.bytes) }
     }
 
+    /// Counts a sole replica that lacks committed records, which nothing can repair.
+    func lost() { lock.locked { counts.damage += 1 } }
+
     /// Reports `error` if it means damage. Returns the tickets to wake, which start the repair.
     func readFailed(_ error: LogError, in partition: TopicPartition) -> [WaitTicket] {
         guard case .corrupt(let reason) = error else { return [] }

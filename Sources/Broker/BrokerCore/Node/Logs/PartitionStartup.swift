@@ -259,7 +259,7 @@ final class PartitionStartup {
                 .replicaIncomplete(
                     path: "\(directory)/\(name)", end: end?.rawValue,
                     highWatermark: highWatermark.rawValue)))
-        if partition.replicas.count > 1 { hasLostRecords = true }
+        if partition.replicas.count > 1 { hasLostRecords = true } else { logs.table.damage.lost() }
     }
 }
 
