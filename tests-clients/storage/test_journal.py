@@ -23,7 +23,7 @@ import wire
 from cluster import KAFKA_HOME, Apache, Martlet
 from file_damage import log_bytes
 from martlet_server import BINARY, Server, free_port, wait_for
-from share_queues import create_topic
+from share_queues import create_topic, martlet
 
 ARCHIVES = sorted((pathlib.Path(__file__).parents[1] / "golden").glob("journal-*.tar.xz"))
 SETTINGS = {
@@ -309,6 +309,35 @@ def test_logs_that_were_copied_without_their_journal_stay_offline(new_server):
         shutil.copytree(log, copy.folder / "data" / log.name)
     copy.start()
     check_events(copy, count)
+
+
+def test_replicas_that_all_lack_their_journal_do_not_start_empty(new_cluster):
+    cluster = new_cluster(3)
+    cluster.start()
+    martlet(cluster, "topics", "--create", "--topic", "events", "--replica-assignment", ",".join(["1:2:3"] * PARTITIONS))
+    cluster.healed()
+    produce(cluster.node(1), range(ROUNDS))
+    for node in cluster.nodes:
+        node.pause()
+    for node in cluster.nodes:
+        node.kill()
+        assert len(marks(node.folder / "data")) == PARTITIONS
+        shutil.copytree(node.folder / "data", node.folder / "original")
+        journal(node).unlink()
+        shutil.rmtree(marker(node))
+    for node in cluster.nodes:
+        node.spawn_again()
+    wait_for(lambda: all("without the journal" in node.output.read_text() for node in cluster.nodes), "reports")
+    wait_for(lambda: any("reuses no offset" in node.output.read_text() for node in cluster.nodes), "withheld log")
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        assert "unclean leader election" not in node.output.read_text()
+        shutil.rmtree(node.folder / "data")
+        (node.folder / "original").rename(node.folder / "data")
+        node.spawn_again()
+    cluster.healed()
+    check_events(cluster)
 
 
 def test_the_journal_of_an_earlier_crash_is_rejected(new_server):

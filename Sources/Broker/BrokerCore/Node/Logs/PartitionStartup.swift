@@ -58,7 +58,7 @@ final class PartitionStartup {
         return opens
     }
 
-    var withheld: WithheldLogs {
+    private var withheld: WithheldLogs {
         WithheldLogs(context: context, damage: logs.table.damage, removals: removals)
     }
 
@@ -156,6 +156,19 @@ final class PartitionStartup {
             withheld.withhold(plan, because: .badBlock(error))
         }
         return nil
+    }
+
+    /// Returns whether a log has a `JournalMark`. After an error, its directory fails instead.
+    func lacksJournal(_ plan: PlannedOpen) -> Bool {
+        (try? context.fileSystem.status(JournalMark.path(in: plan.load.path))) != nil
+    }
+
+    /// Replaces such a log only if another broker leads, because the ISR's may all be alike.
+    func handleSeparated(_ plan: PlannedOpen, reason: String) {
+        let leader = plan.topic[plan.load.name.topicPartition.partition]?.leader ?? -1
+        if leader >= 0, leader != context.nodeID { return replace(plan, because: reason) }
+        if hasOtherCopy(plan) { hasLostRecords = true }
+        withheld.withhold(plan, because: .separatedFromJournal)
     }
 
     /// Removes a log that lacks its topic's ID. That ID may be damaged, so no election may rely on

@@ -44,19 +44,13 @@ struct WithheldLogs {
                 )
             case .separatedFromJournal:
                 (
-                    "\(plan.load.path) was copied or moved without the journal that has its "
-                        + "newest records",
-                    "copy the log again, after a node has started and stopped on the original log "
-                        + "directory. Only to continue without those records, delete "
-                        + JournalMark.path(in: plan.load.path)
+                    "\(plan.load.path) was copied or moved without the journal that has its end",
+                    "move the log back if it was moved. Start and stop a node on the original log "
+                        + "directory, and replace this whole copy. Only to continue without the "
+                        + "newest records, delete \(JournalMark.path(in: plan.load.path))"
                 )
             }
         }
-    }
-
-    /// Returns whether a log has a `JournalMark`. After an error, its directory fails instead.
-    func lacksJournal(_ plan: PlannedOpen) -> Bool {
-        (try? context.fileSystem.status(JournalMark.path(in: plan.load.path))) != nil
     }
 
     /// Keeps a log closed, and shows it as a blocked repair.
