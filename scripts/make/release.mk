@@ -22,6 +22,7 @@ ifndef ONLY
 	test -z "$$KAFKA_HOME" || $(VENV)/bin/python bench/production_chart.py .build/production.{json,svg}
 	$(VENV)/bin/python bench/capacity.py --json .build/capacity.json
 	$(VENV)/bin/python bench/volume.py --json .build/volume.json
+	$(VENV)/bin/python bench/catch_up.py
 	$(VENV)/bin/python bench/instructions.py
 	$(VENV)/bin/python bench/speed_comparison.py
 	$(VENV)/bin/python bench/share_comparison.py
