@@ -314,7 +314,8 @@ def test_logs_that_were_copied_without_their_journal_stay_offline(new_server):
 def test_replicas_that_all_lack_their_journal_do_not_start_empty(new_cluster):
     cluster = new_cluster(3)
     cluster.start()
-    martlet(cluster, "topics", "--create", "--topic", "events", "--replica-assignment", ",".join(["1:2:3"] * PARTITIONS))
+    assignment = ",".join(["1:2:3"] * PARTITIONS)
+    martlet(cluster, "topics", "--create", "--topic", "events", "--replica-assignment", assignment)
     cluster.healed()
     produce(cluster.node(1), range(ROUNDS))
     for node in cluster.nodes:

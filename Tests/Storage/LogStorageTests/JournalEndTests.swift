@@ -2,7 +2,7 @@ import Testing
 
 @testable import LogStorage
 
-/// Tests how replay tells a journal that has lost its end from one with a torn last write.
+/// Tests how replay distinguishes a journal that has lost its end from a torn last write.
 @Suite struct JournalEndTests {
     private static let block = JournalFrame.blockBytes
 

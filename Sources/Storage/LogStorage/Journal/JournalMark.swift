@@ -57,7 +57,7 @@ package enum JournalMark {
 }
 
 extension PartitionLog {
-    /// Whether the log has a mark that its journal's checkpoints have not given up.
+    /// Whether the log has a mark that has not expired.
     package var hasJournalMark: Bool { journaled.mark == .present }
 
     /// Creates the mark unless it exists, without a sync: after a power failure, a segment may
