@@ -158,7 +158,7 @@ final class PartitionStartup {
         return nil
     }
 
-    /// Returns whether a log has a `JournalMark`. After an error, its directory fails instead.
+    /// Returns whether a log has a `JournalMark`. After an error, it counts as any corrupt log.
     func lacksJournal(_ plan: PlannedOpen) -> Bool {
         (try? context.fileSystem.status(JournalMark.path(in: plan.load.path))) != nil
     }
