@@ -210,7 +210,8 @@ extension AppendError {
     init(_ error: LogError) {
         switch error {
         case .io(let cause), .failed(let cause): self = .io(cause)
-        case .offsetOutOfRange, .corrupt: self = .kafka(error.kafkaError, "\(error)")
+        case .offsetOutOfRange, .corrupt, .separatedFromJournal:
+            self = .kafka(error.kafkaError, "\(error)")
         }
     }
 }

@@ -8,6 +8,8 @@ public enum LogError: Error, Sendable, Equatable {
     case io(FileError)
     /// The data on disk is corrupt and cannot be recovered.
     case corrupt(String)
+    /// The log in this directory has a `JournalMark` that no replay has removed.
+    case separatedFromJournal(String)
     /// An earlier write or sync failed. The log rejects reads and writes until it is reopened.
     case failed(FileError)
 }
@@ -30,6 +32,8 @@ extension LogError: CustomStringConvertible {
             "offset \(requested) is out of range; the log spans \(start) to \(end)"
         case .io(let error): error.description
         case .corrupt(let reason): "the log is corrupt: \(reason)"
+        case .separatedFromJournal(let directory):
+            "\(directory) was copied or moved without the journal that has its newest records"
         case .failed(let error): "the log is unusable after an earlier I/O error: \(error)"
         }
     }

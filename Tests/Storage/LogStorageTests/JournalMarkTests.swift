@@ -28,8 +28,9 @@ import Testing
     }
 
     private func expectRejection(in root: String, _ files: MemoryFileSystem) {
-        let error = #expect(throws: LogError.self) { try JournaledLogs.open(files, in: root) }
-        #expect("\(error as Any)".contains("without the journal"))
+        #expect(throws: LogError.separatedFromJournal("\(root)/t-0")) {
+            try JournaledLogs.open(files, in: root)
+        }
     }
 
     @Test func logThatLeavesItsDirectoryDoesNotOpenUntilTheReplay() throws {
@@ -50,6 +51,15 @@ import Testing
             files.open("/other/\(Journal.fileName)", .create), id: 5, chunkBytes: 8192)
         #expect(try JournalReplay.run(in: "/other", among: ["/other"], files) != nil)
         expectRejection(in: "/other", files)
+    }
+
+    @Test func replayWaitsUntilItsDirectoryHasAReadableID() throws {
+        let files = node.files.afterKill()
+        try files.overwrite("\(TestLog.root)/meta.properties", at: 0, with: Array("version=7".utf8))
+        #expect(throws: FileError.self) { try files.replayJournal() }
+        expectRejection(in: TestLog.root, files)
+        try Self.format(TestLog.root, as: 1, files)
+        #expect(try files.recoveredValues() == all)
     }
 
     @Test func copyBesideTheOriginalKeepsTheMark() throws {

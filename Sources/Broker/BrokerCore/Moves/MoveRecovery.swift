@@ -128,8 +128,8 @@ final class MoveRecovery {
             switch error {
             case .io(let cause), .failed(let cause):
                 failures.takeOffline(future.directory, reason: cause.description)
-            case .corrupt, .offsetOutOfRange:
-                // The copy belongs to a deleted topic with the same name.
+            case .corrupt, .offsetOutOfRange, .separatedFromJournal:
+                // The copy is incomplete, or belongs to a deleted topic with the same name.
                 removals.discardCopy(
                     future.load.path, of: cell.topicPartition, in: future.directory)
             }

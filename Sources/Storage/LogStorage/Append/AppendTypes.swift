@@ -63,7 +63,7 @@ extension LogError {
         switch self {
         case .offsetOutOfRange: .offsetOutOfRange
         case .io, .failed: .kafkaStorageError
-        case .corrupt: .corruptMessage
+        case .corrupt, .separatedFromJournal: .corruptMessage
         }
     }
 }

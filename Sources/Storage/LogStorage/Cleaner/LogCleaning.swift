@@ -105,7 +105,7 @@ extension PartitionLog {
         } catch {
             switch error {
             case .io(let failure), .failed(let failure): throw .io(failure)
-            case .offsetOutOfRange, .corrupt:
+            case .offsetOutOfRange, .corrupt, .separatedFromJournal:
                 preconditionFailure("a segment swap cannot fail with a read error")
             }
         }

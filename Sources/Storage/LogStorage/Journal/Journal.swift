@@ -164,6 +164,7 @@ package final class Journal {
 
     private func create() throws(FileError) -> JournalFile {
         try Self.checkOwner(self, of: site, fileSystem)
+        owner = try JournalMark.owner(site.directory, fileSystem)
         lock = nil
         // Another node's new journal has no entries yet, so only its lock shows that it is in use.
         if site.isElsewhere, try fileSystem.status(site.path) != nil { try takeLock() }
@@ -179,7 +180,6 @@ package final class Journal {
         created.bypassCache()
         let file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
         if site.isElsewhere || tails != nil { try site.mark(id, fileSystem) }
-        owner = JournalMark.owner(site.directory, fileSystem)
         return file
     }
 

@@ -22,11 +22,20 @@ package enum JournalMark {
     /// Returns the path of a partition directory's mark.
     package static func path(in log: String) -> String { SmallFile.path(log, name.text) }
 
-    /// Returns the contents of a log directory's marks: its ID, or nothing if that is unknown.
-    static func owner(_ directory: String, _ fileSystem: any FileSystem) -> [UInt8] {
-        // Without an ID, any replay removes the mark.
-        let id = (try? MetaProperties.read(from: directory, in: fileSystem))?.directoryID
-        return Array((id?.description ?? "").utf8)
+    /// Returns the contents of a log directory's marks: its ID, or nothing if it has none. Any
+    /// replay removes an empty mark.
+    static func owner(
+        _ directory: String, _ fileSystem: any FileSystem
+    ) throws(FileError) -> [UInt8] {
+        do throws(LogDirectoryError) {
+            let id = try MetaProperties.read(from: directory, in: fileSystem)?.directoryID
+            return Array((id?.description ?? "").utf8)
+        } catch {
+            if case .io(let cause) = error { throw cause }
+            throw FileError(
+                operation: "read", path: directory, code: ErrorNumber.none,
+                message: error.description)
+        }
     }
 
     /// Durably removes the marks of a log directory whose journal has been replayed, and those
@@ -34,7 +43,7 @@ package enum JournalMark {
     static func removeAll(
         of directory: String, among directories: [String], _ fileSystem: any FileSystem
     ) throws(FileError) {
-        let owner = owner(directory, fileSystem)
+        let owner = try owner(directory, fileSystem)
         var changed: [String] = []
         var seen: Set<String> = []
         for parent in directories where try fileSystem.status(parent) != nil {

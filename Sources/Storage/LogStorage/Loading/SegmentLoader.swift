@@ -35,10 +35,7 @@ struct SegmentLoader {
         } catch {
             throw .io(error)
         }
-        guard !names.contains(Self.journalMark) else {
-            throw .corrupt(
-                "\(directory) was copied or moved without the journal that has its newest records")
-        }
+        if names.contains(Self.journalMark) { throw .separatedFromJournal(directory) }
         do throws(FileError) {
             if names.contains(where: RepairCommit.isTrace) {
                 let commit = RepairCommit(directory: directory, fileSystem: fileSystem)

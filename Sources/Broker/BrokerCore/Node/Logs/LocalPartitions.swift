@@ -128,8 +128,8 @@ final class LocalPartitions {
         case .opened(let plan, nil): startup.removeForeign(plan)
         case .created(let plan, let log): reconciler.adopt(log, plan)
         case .discarded(let plan): removals.finishDiscard(plan)
-        case .failed(.open(let plan), .corrupt(let reason)) where startup.lacksJournal(plan):
-            startup.handleSeparated(plan, reason: reason)
+        case .failed(.open(let plan), .separatedFromJournal(let path)):
+            startup.handleSeparated(plan, reason: "\(LogError.separatedFromJournal(path))")
         case .failed(.open(let plan), .corrupt(let reason)) where startup.hasOtherCopy(plan):
             startup.replace(plan, because: reason)
         case .failed(.open(let plan), .io(let error)) where error.isUnreadable:

@@ -158,12 +158,8 @@ final class PartitionStartup {
         return nil
     }
 
-    /// Returns whether a log has a `JournalMark`. After an error, it counts as any corrupt log.
-    func lacksJournal(_ plan: PlannedOpen) -> Bool {
-        (try? context.fileSystem.status(JournalMark.path(in: plan.load.path))) != nil
-    }
-
-    /// Replaces such a log only if another broker leads, because the ISR's may all be alike.
+    /// Replaces or withholds a log that lacks its journal. It is replaced only if another broker
+    /// leads, because the logs of the ISR may all be alike.
     func handleSeparated(_ plan: PlannedOpen, reason: String) {
         let leader = plan.topic[plan.load.name.topicPartition.partition]?.leader ?? -1
         if leader >= 0, leader != context.nodeID { return replace(plan, because: reason) }
