@@ -1,11 +1,12 @@
 """Runs the stages of release_stages.py that have not passed yet, and prints a table of their results.
 
 Each stage's log and result are kept in .build/release-check, so an interrupted check resumes with the
-stage that was running. The exit code is 0 only if every selected stage has passed.
+stages that were running. The exit code is 0 only if every selected stage has passed.
 """
 
 import argparse
 import collections
+import concurrent.futures
 import contextlib
 import dataclasses
 import hashlib
@@ -17,16 +18,18 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Callable
 from typing import IO
 from xml.etree import ElementTree
 
-from release_stages import PREREQUISITES, ROOT, STAGES, Stage
+from release_stages import PREREQUISITES, ROOT, STAGES, Lane, Stage
 
 # Only detects a hang: the longest builds take about an hour.
 TIMEOUT_SECONDS = 4 * 3600
 CLEANUP_SECONDS = 30
+POLL_SECONDS = 0.05
 # With these, a stage would test another binary or other tests than it reports, or overwrite the expected results.
 IGNORED_VARIABLES = {"MARTLET", "QUICK", "RECORD", "REWRITE", "FAULTS", "TARGET", "FILTER", "TSAN_TESTS", "MAKEFLAGS"}
 
@@ -91,6 +94,8 @@ class Runner:
         self.missing = [name for name, is_present in prerequisites.items() if not is_present()]
         # The revision on which each target was last built. Even a build without work takes a minute.
         self.built: dict[str, str] = {}
+        self.building: dict[str, threading.Lock] = {}
+        self.interrupted = threading.Event()
         self.directory.mkdir(parents=True, exist_ok=True)
 
     def path(self, stage: Stage, suffix: str) -> pathlib.Path:
@@ -106,16 +111,30 @@ class Runner:
         self.path(stage, "json").unlink(missing_ok=True)
 
     def run_pending(self, stages: list[Stage]) -> None:
-        """Runs the stages that have not passed. Those that have failed before come last."""
+        """Runs the stages that have not passed. In each lane, those that have failed before come last."""
         pending = [stage for stage in stages if self.result(stage).status != "passed"]
-        for number, stage in enumerate(sorted(pending, key=lambda one: self.result(one).status == "failed"), 1):
-            print(f"{time.strftime('%H:%M')} [{number}/{len(pending)}] {stage.name}: ", end="", flush=True)
+        pending.sort(key=lambda stage: self.result(stage).status == "failed")
+        print(f"{time.strftime('%H:%M')} {len(pending)} stages to run; their logs are in {self.directory}", flush=True)
+        lanes = {lane: [stage for stage in pending if stage.lane is lane] for lane in Lane}
+        alone = lanes.pop(Lane.ALONE)
+        with concurrent.futures.ThreadPoolExecutor(len(lanes)) as pool:
+            try:
+                for lane in concurrent.futures.as_completed([pool.submit(self.run_all, one) for one in lanes.values()]):
+                    lane.result()
+            except BaseException:
+                self.interrupted.set()
+                raise
+        self.run_all(alone)
+
+    def run_all(self, stages: list[Stage]) -> None:
+        for stage in stages:
             result = self.run(stage)
             staged = self.path(stage, "new")
             staged.write_text(json.dumps(dataclasses.asdict(result)))
             staged.replace(self.path(stage, "json"))
+            note = f" ({result.note})" if result.note else ""
             log = f"; see {self.path(stage, 'log')}" if result.status == "failed" else ""
-            print(f"{result.status}{f' ({result.note})' if result.note else ''}{log}", flush=True)
+            print(f"{time.strftime('%H:%M')} {stage.name}: {result.status}{note}{log}", flush=True)
 
     def run(self, stage: Stage) -> Result:
         if needed := [name for name in stage.needs if name in self.missing]:
@@ -136,35 +155,45 @@ class Runner:
     def build(self, stage: Stage, tree: str, output: IO[str]) -> tuple[str, str] | None:
         """Returns a status and a note if a target cannot be built."""
         for target in stage.targets:
-            if self.built.pop(target, None) != tree and self.execute(f"make {target}", output, {}) != 0:
-                return "failed", f"make {target} failed"
-            self.built[target] = tree
+            with self.building.setdefault(target, threading.Lock()):
+                if self.built.pop(target, None) != tree and self.execute(f"make {target}", stage.lane, output) != 0:
+                    return "failed", f"make {target} failed"
+                self.built[target] = tree
         return None
 
     def test(self, stage: Stage, output: IO[str]) -> tuple[str, str]:
         if not stage.is_pytest:
-            code = self.execute(stage.command, output, {})
+            code = self.execute(stage.command, stage.lane, output)
             return ("passed", "") if code == 0 else ("failed", f"exit code {code}")
         report = self.path(stage, "xml")
         report.unlink(missing_ok=True)
         # pytest would delete the files of a failed test a few stages later.
         files = tempfile.mkdtemp(prefix="martlet-")
         print(f"Failed tests keep their files in {files}", file=output)
-        code = self.execute(stage.command, output, {"PYTEST_ADDOPTS": f"--junitxml='{report}' --basetemp='{files}'"})
+        options = f"--junitxml='{report}' --basetemp='{files}'"
+        code = self.execute(stage.command, stage.lane, output, PYTEST_ADDOPTS=options)
         status, note = judge_tests(report, code, self.missing)
         if status != "failed":
             shutil.rmtree(files, ignore_errors=True)
         return status, note
 
-    def execute(self, command: str, output: IO[str], variables: dict[str, str]) -> int:
+    def execute(self, command: str, lane: Lane, output: IO[str], **variables: str) -> int:
         """Returns a command's exit code. No process of its group is left for the next stage."""
         print(f"$ {command}", file=output, flush=True)
         inherited = {name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES}
+        priority = ["chrt", "--idle", "0"] if lane is Lane.COMPUTING else []
+        # Not a session of its own, because Linux divides the cores equally among sessions, whatever their priority.
         process = subprocess.Popen(
-            ["bash", "-c", command], cwd=self.root, env=inherited | variables, stdin=subprocess.DEVNULL,
-            stdout=output, stderr=output, start_new_session=True)
+            [*priority, "bash", "-c", command], cwd=self.root, env=inherited | variables | {"TEST_PORTS": lane.value},
+            stdin=subprocess.DEVNULL, stdout=output, stderr=output, process_group=0)
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         try:
-            return process.wait(TIMEOUT_SECONDS)
+            while process.poll() is None:
+                if self.interrupted.wait(POLL_SECONDS):
+                    raise KeyboardInterrupt
+                if time.monotonic() > deadline:
+                    raise subprocess.TimeoutExpired(command, TIMEOUT_SECONDS)
+            return process.returncode
         finally:
             with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
                 # Lets pytest stop the servers that have left the group, such as PostgreSQL.

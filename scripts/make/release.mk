@@ -10,7 +10,7 @@ TSAN_BUILD := MARTLET_BUILD=tsan MARTLET_TEST_TARGETS=MartletClient \
     $(BUILD) -c release --scratch-path $(TSAN) --sanitize=thread $(LINES_ONLY) $(SMALL_INDEX) \
     -Xswiftc -use-ld=lld $(TSAN_LINK) -Xcxx -O0 $(call precompiled,tsan)
 # The release from which `make release-check` upgrades.
-PREVIOUS_RELEASE := aa34933
+PREVIOUS_RELEASE := ffd9ac9d
 
 ## bench: measure and print a Markdown table (docs/reference/performance.md)
 bench: programs all-libraries clients
@@ -82,8 +82,8 @@ coverage: all-libraries
 	scripts/coverage
 
 ## power-cuts: every power cut at every call to the file system of scripted logs (docs/internals/testing.md)
-power-cuts:
-	POWER_CUTS=$(or $(CUTS),256) $(MAKE) test-swift FILTER=Crash
+power-cuts: build-tests
+	POWER_CUTS=$(or $(CUTS),256) $(FEW_AT_A_TIME) $(UNIT_TESTS) --filter Crash
 
 ## fuzz: all fuzz targets, with libFuzzer and the address sanitizer, for so many minutes in all
 fuzz: libraries

@@ -9,7 +9,7 @@ import pytest
 import fresh_machine
 import release_check
 from git_repository import git
-from release_stages import PREREQUISITES, ROOT, STAGES, Stage
+from release_stages import PREREQUISITES, ROOT, STAGES, Lane, Stage
 
 
 @pytest.fixture
@@ -52,6 +52,29 @@ def test_an_interrupted_check_resumes(check, tmp_path, monkeypatch):
     assert check([stage("a", ": another command")], "--list") == (1, [])
     with pytest.raises(SystemExit, match="no stage or group 'c'"):
         check(stages, "c")
+
+
+def test_lanes_run_side_by_side_and_the_last_one_alone(check):
+    def meeting(name, lane):
+        """Ends only when all three have started."""
+        wait = f"touch .build/{name}; until test -e .build/a -a -e .build/b -a -e .build/c; do sleep 0.01; done"
+        return Stage(name, f"timeout 60 bash -c '{wait}' && echo {name} >>.build/ran", ("tool",), lane=lane)
+
+    stages = [stage("alone", lane=Lane.ALONE), *map(meeting, "abc", (Lane.TESTS, Lane.LONG, Lane.COMPUTING))]
+    code, ran = check(stages)
+    assert (code, ran[0], sorted(ran[1:-1]), ran[-1]) == (0, "built", ["a", "b", "c"], "alone")
+
+
+def test_an_interruption_ends_the_other_lanes(check, monkeypatch):
+    run = release_check.Runner.run
+
+    def interrupted(runner, one):
+        if one.name == "b":
+            raise KeyboardInterrupt
+        return run(runner, one)
+
+    monkeypatch.setattr(release_check.Runner, "run", interrupted)
+    assert check([Stage("a", "sleep 60; echo a >>.build/ran", lane=Lane.LONG), stage("b")]) == (1, [])
 
 
 def test_results_name_their_revision(check, tmp_path, capsys):

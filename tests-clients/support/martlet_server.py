@@ -23,7 +23,9 @@ TICKS = os.sysconf("SC_CLK_TCK")
 WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 WORKERS = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
 # Browsers refuse to connect to some ports, of which 10080 is the highest.
-OWN_PORTS = range(10_081 + WORKER, 32_768, WORKERS)
+# Runs of pytest that overlap need different ranges.
+FIRST_PORT, LAST_PORT = map(int, os.environ.get("TEST_PORTS", "10081-32767").split("-"))
+OWN_PORTS = range(FIRST_PORT + WORKER, LAST_PORT + 1, WORKERS)
 PORTS = iter(random.SystemRandom().sample(OWN_PORTS, len(OWN_PORTS)))
 
 
