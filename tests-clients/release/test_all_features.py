@@ -1,11 +1,13 @@
-"""All features together on three nodes with mutual TLS, SCRAM and ACLs, under the faults of the chaos test.
+"""All features together on four nodes with mutual TLS, SCRAM and ACLs, under the faults of the chaos test.
 
 SECONDS sets the duration and SEED the faults; FAULTS=kill,wipe runs the named faults in turn. After each fault, the
-cluster must heal and every workload must continue. At the end, every record must be accounted for.
+cluster must heal and every workload must continue. Martlet's own verifications run among the faults, and must find no
+difference. At the end, every record must be accounted for.
 
 For the middle 70 % of the time, one node is neither killed nor stopped, and its use of resources must level off.
 """
 
+import contextlib
 import itertools
 import os
 import random
@@ -14,19 +16,24 @@ import time
 
 import pytest
 
+import expiry_workloads
 import linking
 import numbered_load
 import resource_use
 import test_chaos
 import tiered
 import workloads
+from balancer_workload import Balancer
 from secured_cluster import SecuredCluster
 
 SECONDS = float(os.environ.get("SECONDS", "3600"))
 SEED = os.environ.get("SEED", "features")
 WORKLOADS = [
     workloads.Numbered, workloads.Transactions, workloads.Queue, workloads.Compaction, workloads.Tiering,
-    workloads.Link, workloads.Capture, workloads.Table]
+    workloads.Link, workloads.Capture, workloads.Table, expiry_workloads.Expiry, expiry_workloads.LocalExpiry]
+ROLES = ["broker,controller"] * 3 + ["broker"]
+# These expect the replicas to stay where they are.
+WITHOUT_MOVES = {"damage", "reassign", "scrub", "compare_replicas"}
 SETTINGS = test_chaos.CLUSTER | {
     "martlet.admin.listener": "", "offsets.topic.num.partitions": 3, "log.cleaner.backoff.ms": 1000,
     "remote.log.manager.task.interval.ms": 1000, "log.retention.check.interval.ms": 1000,
@@ -40,7 +47,7 @@ SETTINGS = test_chaos.CLUSTER | {
 
 @pytest.fixture
 def cluster(tmp_path):
-    cluster = SecuredCluster(tmp_path / "cluster", **tiered.in_directory(tmp_path / "store") | SETTINGS)
+    cluster = SecuredCluster(tmp_path / "cluster", roles=ROLES, **tiered.in_directory(tmp_path / "store") | SETTINGS)
     yield cluster
     cluster.close()
 
@@ -57,20 +64,27 @@ def schedule(faults):
 @pytest.mark.postgres
 @pytest.mark.tables
 def test_every_record_is_accounted_for_and_resources_level_off(cluster):
-    with workloads.running(cluster, WORKLOADS, workloads.TIERED) as running:
+    with workloads.running(cluster, [*WORKLOADS, Balancer], workloads.TIERED) as running:
+        balancer = running[-1]
         linking.create_topic(cluster, "archive")
         archive = test_chaos.fill_archive(cluster)
         chance = random.Random(SEED)
         faults = test_chaos.Faults(cluster, chance, cluster.authority, running[0].loads)
-        pending = schedule([*faults.all(), faults.renew_certificates, *(f for one in running for f in one.faults())])
-        spared, samples, start = chance.choice(cluster.nodes), [], time.monotonic()
+
+        def drain():
+            balancer.drain_and_refill(faults.kill)
+
+        own = [function for one in running for function in (*one.faults(), *one.verifications())]
+        pending = schedule([*faults.all(), faults.renew_certificates, drain, *own])
+        spared, samples, start = chance.choice(cluster.nodes[:3]), [], time.monotonic()
         for number in itertools.count(1):
             begun = time.monotonic() - start
             if begun > SECONDS:
                 break
             fault, faults.spared = next(pending), spared if 0.15 <= begun / SECONDS < 0.85 else None
             print(f"{time.strftime('%H:%M:%S')} {number}: {fault.__name__}", end="", flush=True)
-            fault()
+            with balancer.paused() if fault.__name__ in WITHOUT_MOVES else contextlib.nullcontext():
+                fault()
             cluster.healed(workloads.TIMEOUT)
             workloads.await_progress(running)
             print(f", recovered after {time.monotonic() - start - begun:.1f} s", flush=True)

@@ -4,6 +4,7 @@ import types
 
 import pytest
 
+import expiry_workloads
 import numbered_load
 import resource_use
 import workloads
@@ -33,6 +34,7 @@ CHECKERS = {
     "stored or linked": (lambda found: numbered_load.compare(stored(found), [LOAD]), RECORDS, []),
     "followed": (lambda found: numbered_load.compare(
         stored(RECORDS), [LOAD], [[(0, offset, line[2]) for offset, line in enumerate(found)]]), LINES, []),
+    "followed until expired": (lambda found: expiry_workloads.check_followed(found, [LOAD]), LINES, []),
     "transactions": (lambda found: workloads.check_copy(stored(found), [LOAD]), RECORDS, []),
     "capture": (lambda found: workloads.check_changes(found, 10), CHANGES, ["repeated"]),
 }
@@ -60,6 +62,13 @@ def test_old_records():
     workloads.check_old_record(LOAD, 7, message(7, 7))
     for wrong in None, message(8, 8), message(7, 8), message(7, 7, "out of range"):
         assert not accepts(workloads.check_old_record, LOAD, 7, wrong)
+
+
+def test_expiry():
+    sent = [10.0, 20.0, 30.0]
+    now = 20 + expiry_workloads.Expiry.SECONDS
+    accepted = [start for start in range(-1, 4) if accepts(expiry_workloads.check_expiry, start, sent, now)]
+    assert accepted == [-1, 0, 1, 2]
 
 
 def test_compaction():

@@ -10,6 +10,10 @@ import subprocess
 
 import pytest
 
+import expiry_workloads
+import test_all_features
+import test_chaos
+import tiered
 import workloads
 from cluster import Cluster, Martlet
 from martlet_server import BINARY, ROOT, wait_for
@@ -17,16 +21,27 @@ from secured_cluster import SecuredCluster
 from share_queues import martlet
 
 PREVIOUS = pathlib.Path(os.environ.get("PREVIOUS_MARTLET", ROOT / ".build/previous/martlet")).resolve()
-# The features that the previous release has.
-WORKLOADS = [workloads.Numbered, workloads.Transactions, workloads.Compaction]
-DEDICATED = ["broker"] * 3 + ["controller"] * 3
+# Each kind of cluster, with its workloads. The add-ons' workloads need a secured cluster of combined nodes.
+CLUSTERS = {
+    "secured": (SecuredCluster, None, [workloads.Link, workloads.Capture, workloads.Table]),
+    "dedicated controllers": (Cluster, ["broker"] * 3 + ["controller"] * 3, []),
+}
+COMMON = [
+    workloads.Numbered, workloads.Transactions, workloads.Queue, workloads.Compaction, workloads.Tiering,
+    expiry_workloads.Expiry]
+SETTINGS = {key: value for key, value in test_all_features.SETTINGS.items() if key not in test_chaos.CLUSTER}
 
 
-@pytest.fixture(params=[(SecuredCluster, None), (Cluster, DEDICATED)], ids=["secured", "dedicated controllers"])
-def cluster(request, tmp_path):
+@pytest.fixture(params=CLUSTERS)
+def name(request):
+    return request.param
+
+
+@pytest.fixture
+def cluster(name, tmp_path):
     assert PREVIOUS.exists(), f"{PREVIOUS} does not exist: run `make previous-release`"
-    kind, roles = request.param
-    cluster = kind(tmp_path / "cluster", roles=roles, log_cleaner_backoff_ms=1000, martlet_admin_listener="")
+    kind, roles, _ = CLUSTERS[name]
+    cluster = kind(tmp_path / "cluster", roles=roles, **tiered.in_directory(tmp_path / "store") | SETTINGS)
     for node in cluster.nodes:
         node.software = Martlet(PREVIOUS)
     yield cluster
@@ -35,8 +50,10 @@ def cluster(request, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.soak_only
-def test_no_record_is_lost_in_a_rolling_upgrade(cluster):
-    with workloads.running(cluster, WORKLOADS, {}) as running:
+@pytest.mark.postgres
+@pytest.mark.tables
+def test_no_record_is_lost_in_a_rolling_upgrade(cluster, name):
+    with workloads.running(cluster, COMMON + CLUSTERS[name][2], workloads.TIERED) as running:
 
         def restart(node, end):
             end()

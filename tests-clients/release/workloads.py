@@ -38,7 +38,8 @@ from test_postgres import source
 
 TIMEOUT = 180
 # Local disks hold little of such a topic, so they level off, and the checkers read most records from the store.
-TIERED = tiered.SMALL_SEGMENTS | {"internal.segment.bytes": 65536, "local.retention.bytes": 65536}
+# A leader needs memory for each segment in the store, so a topic that never expires must not have thousands.
+TIERED = tiered.SMALL_SEGMENTS | {"internal.segment.bytes": 1 << 18, "local.retention.bytes": 65536}
 # A batch must fit into a segment.
 SMALL_BATCHES = {"batch.size": 8192}
 
@@ -71,6 +72,7 @@ class Workload(contextlib.ExitStack):
 
     # The topic and the number of partitions that grow while the workload makes progress.
     output = None
+    has_records = True
 
     def __init__(self, cluster, topic_config):
         super().__init__()
@@ -90,6 +92,10 @@ class Workload(contextlib.ExitStack):
         """Returns functions that each disturb the workload's own processes."""
         return []
 
+    def verifications(self):
+        """Returns functions that run Martlet's own verifications, which must find no difference."""
+        return []
+
     def finish(self):
         """Checks all records after the threads have ended, and returns a summary."""
         raise NotImplementedError
@@ -97,8 +103,11 @@ class Workload(contextlib.ExitStack):
     def positions(self):
         """Returns numbers that all grow while the workload makes progress."""
         self.assert_running()
+        return self.offsets(tiered.LATEST)
+
+    def offsets(self, timestamp):
         # librdkafka's admin client would keep querying former leaders.
-        found = [wire.stable_offsets(node.port, *self.output) for node in self.cluster.nodes
+        found = [wire.stable_offsets(node.port, *self.output, timestamp) for node in self.cluster.nodes
                  if node.is_broker and node.is_up()]
         return [max(offsets) for offsets in zip(*found, strict=True)]
 
@@ -123,6 +132,9 @@ class Workload(contextlib.ExitStack):
             assert not getattr(thread, "left", 0), f"records of {self.name} were not acknowledged"
         self.assert_running()
 
+    def tool(self, *arguments, check=True):
+        return martlet(self.cluster, *arguments, *self.cluster.tool_options, check=check)
+
     def read(self, topic, partitions=1):
         """Returns a topic's committed records."""
         return readers.with_confluent(self.cluster.bootstrap, topic, partitions, log_level=0, **self.settings)
@@ -139,7 +151,7 @@ def await_progress(workloads):
         return wait_for(lambda: min(found := workload.positions()) >= 0 and found,
                         f"leaders for {workload.name}", TIMEOUT, 0.5)
 
-    for workload, before in [(workload, available(workload)) for workload in workloads]:
+    for workload, before in [(workload, available(workload)) for workload in workloads if workload.has_records]:
         wait_for(lambda one=workload, before=before: all(map(int.__gt__, one.positions(), before)),
                  f"progress of {workload.name} from {before}", TIMEOUT, 0.5)
 
@@ -153,6 +165,15 @@ class Numbered(Workload):
         self.create(*self.output)
         self.loads = [self.run(Load(self.cluster, "load", partition)) for partition in range(PARTITIONS)]
         self.follower = self.run(numbered_load.Follower(self.cluster, *self.output))
+
+    def verifications(self):
+        return [self.scrub, self.compare_replicas]
+
+    def scrub(self):
+        self.tool("scrub", "start", "--wait")
+
+    def compare_replicas(self):
+        self.tool("replica-verification", "--once", "--time=-2", "--topics-include=archive|fleeting")
 
     def finish(self):
         numbered_load.check(self.cluster, self.loads, [self.follower.lines])
@@ -185,6 +206,15 @@ class Tiering(Workload):
     def positions(self):
         self.assert_running()
         return [self.load.acknowledged_count(), self.reads]
+
+    def verifications(self):
+        return [self.verify_the_store]
+
+    def verify_the_store(self):
+        command = [BINARY, "remote-storage", "verify", "--deep", "--config", self.cluster.node(1).config]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+        # Uploads and deletions in progress are orphans, for which it exits with 2.
+        assert done.returncode in (0, 2), done.stdout + done.stderr
 
     def finish(self):
         self.consumer.close()
@@ -359,11 +389,16 @@ class Link(Workload):
         self.link.create(self.source.bootstrap, settings=settings)
         wait_for(lambda: min(self.positions()) > 0, "copy of the topic", TIMEOUT, 0.5)
         config = ",".join(f"{key}={value}" for key, value in self.topic_config.items())
-        options = ["--topic", "linked", "--add-config", config, *self.cluster.tool_options]
-        martlet(self.cluster, "configs", "--alter", *options)
+        self.tool("configs", "--alter", "--topic", "linked", "--add-config", config)
 
     def faults(self):
         return [self.kill_the_source]
+
+    def verifications(self):
+        return [self.verify_the_link]
+
+    def verify_the_link(self):
+        self.link.run("verify", "--full", "--source-command-config", self.source.tool_options[1])
 
     def kill_the_source(self):
         self.source.node(1).kill()
@@ -487,6 +522,12 @@ class Table(Workload):
     def faults(self):
         return [self.kill_table_writers]
 
+    def verifications(self):
+        return [self.verify_the_table]
+
+    def verify_the_table(self):
+        self.tool("tables", "verify", "--topic", "tabled", "--table-config", self.cluster.node(1).config)
+
     def kill_table_writers(self):
         for pid in filter(None, (lake.child(node) for node in self.cluster.nodes if node.is_up())):
             os.kill(pid, signal.SIGKILL)
@@ -519,13 +560,14 @@ def running(cluster, kinds, topic_config):
 
 
 def finish(workloads):
-    """Runs every checker, even if one fails."""
+    """Runs every verification and every checker, even if one fails."""
     for workload in workloads:
         workload.join()
     failures = []
-    for workload in workloads:
+    verifications = [verify for workload in workloads for verify in workload.verifications()]
+    for check in [*verifications, *(workload.finish for workload in workloads)]:
         try:
-            print(f"{workload.name}: {workload.finish()}", flush=True)
+            print(f"{check.__qualname__}: {check() or 'no difference'}", flush=True)
         except AssertionError as failure:
             failures.append(failure)
     if failures:

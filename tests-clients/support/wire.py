@@ -186,10 +186,11 @@ def lagging_partitions(port):
             if leader < 0 or set(replicas) != set(isr)}
 
 
-def stable_offsets(port, topic, partitions):
-    """Returns each partition's last stable offset by ListOffsets (version 2), or -1 if the node does not lead it."""
+def stable_offsets(port, topic, partitions, timestamp=-1):
+    """Returns each partition's last stable offset by ListOffsets (version 2), or -1 if the node does not lead it.
+    The timestamp -2 selects the log start offsets instead."""
     body = struct.pack(">ibih", -1, 1, 1, len(topic)) + topic.encode() + struct.pack(">i", partitions)
-    body += b"".join(struct.pack(">iq", partition, -1) for partition in range(partitions))
+    body += b"".join(struct.pack(">iq", partition, timestamp) for partition in range(partitions))
     with connect(port) as connection:
         connection.sendall(request(2, 2, 9, body))
         entries = read_frame(connection)[18 + len(topic):]
