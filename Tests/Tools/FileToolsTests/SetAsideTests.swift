@@ -54,6 +54,33 @@ import ToolTestSupport
         }.joined(separator: " ")
     }
 
+    /// Producer 1's second transaction is split, and so are those of 2 and 3.
+    @Test func exportsTheStartOfACommittedTransactionThatTheLogHasAborted() throws {
+        try write(
+            [batch(0, producer: 1), marker(1, producer: 1, commits: true), batch(2, producer: 1)],
+            to: "t-0")
+        try write(
+            [
+                batch(3, producer: 2), batch(4, producer: 3), batch(5), batch(6, producer: 1),
+                marker(7, producer: 1, commits: false), marker(8, producer: 2, commits: true),
+                marker(9, producer: 3, commits: false),
+            ], to: "t-0", base: 3)
+        let directory = try write(
+            [
+                batch(7, producer: 1), marker(8, producer: 1, commits: true),
+                marker(9, producer: 2, commits: true), marker(10, producer: 3, commits: false),
+            ], to: "t-0/set-aside-7", base: 3)
+        let result = tools.capture("set-aside", "export", directory)
+        #expect(try field("offset", result.out) == "2 6 7")
+        #expect(try field("transaction", result.out) == "committed committed committed")
+        #expect(result.err == "")
+
+        try FileManager.default.removeItem(atPath: "\(root.path)/t-0/00000000000000000000.log")
+        let partial = tools.capture("set-aside", "export", directory)
+        #expect(try field("offset", partial.out) == "6 7")
+        #expect(partial.err.contains("producer 1 may have records before offset 3"))
+    }
+
     @Test func listsSetAsideAndStrayDirectories() throws {
         try write([batch(0)], to: "t-0")
         let empty = tools.capture("set-aside", "list", "--log-dirs", root.path)

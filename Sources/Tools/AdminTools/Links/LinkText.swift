@@ -113,7 +113,8 @@ struct LinkText {
         let ends = "Copied to the source's end: \(Formatting.list(complete))."
         let caution =
             "A transaction may be committed in one partition and aborted in another, and groups "
-            + "may repeat or skip work."
+            + "may repeat or skip work. The source may have committed an aborted transaction: "
+            + "after link reverse, set-aside export prints all of its records."
         return [complete.isEmpty ? "" : ends] + loss + [
             forced.isEmpty || !aborted.isEmpty
                 ? Self.section("Aborted transactions", aborted) : "No transaction was aborted.",

@@ -17,6 +17,9 @@ struct RecordExport {
         var transactions = try TransactionOutcomes(segments)
         var omitted: [TransactionOutcomes.Outcome: Int] = [:]
         var last: Offset?
+        try SplitTransactions(directory, console).forEach(report) { header, records in
+            for record in records { write(record, header, directory.partition, .committed) }
+        }
         for segment in segments {
             var scan = try SegmentSalvage(segment)
             transactions.startFile()

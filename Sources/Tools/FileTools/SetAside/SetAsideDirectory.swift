@@ -88,8 +88,21 @@ struct SetAsideDirectory {
             && parts.dropFirst(2).allSatisfy { UInt64($0) != nil }
     }
 
+    /// The offset at which the partition's log was truncated; `nil` for a stray.
+    var cut: Offset? {
+        let parts = URL(fileURLWithPath: path).lastPathComponent.split(separator: "-")
+        return isStray ? nil : Int64(parts[2]).map { Offset($0) }
+    }
+
     /// Returns its `.log` files in order of offset.
-    func segments() throws -> [Segment] {
+    func segments() throws -> [Segment] { try segments(in: path) }
+
+    /// Returns those of the partition whose directory contains it.
+    func segmentsOfPartition() throws -> [Segment] {
+        try segments(in: URL(fileURLWithPath: path).deletingLastPathComponent().path)
+    }
+
+    private func segments(in path: String) throws -> [Segment] {
         try files.list(path).filter { $0.hasSuffix(".log") }
             .map { Segment(path: "\(path)/\($0)", baseOffset: max(0, Int64($0.dropLast(4)) ?? 0)) }
             .sorted { $0.baseOffset < $1.baseOffset }
