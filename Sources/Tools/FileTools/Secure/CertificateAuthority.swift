@@ -58,17 +58,31 @@ struct CertificateAuthority {
         }
     }
 
+    private static func generalName(of host: String) -> GeneralName {
+        NetworkAddress(host).map {
+            .ipAddress(ASN1OctetString(contentBytes: ArraySlice($0.bytes)))
+        } ?? .dnsName(host)
+    }
+
+    /// Returns whether PEM text has a certificate that serves in place of a new `identity`.
+    static func isIdentity(_ text: String, of name: String, hosts: [String]) throws -> Bool {
+        guard
+            let document = try PEMDocument.parseMultiple(pemString: text)
+                .first(where: { $0.discriminator == Certificate.defaultPEMDiscriminator })
+        else { return false }
+        let certificate = try Certificate(pemDocument: document)
+        let names = try certificate.extensions.subjectAlternativeNames.map(Array.init) ?? []
+        return try certificate.subject == DistinguishedName { CommonName(name) }
+            && names.isEmpty == hosts.isEmpty && hosts.map(generalName).allSatisfy(names.contains)
+    }
+
     /// Issues a key and certificate for a node or a client, in PEM.
     ///
     /// - Parameter hosts: the node's host names and addresses; empty for a client.
     func identity(_ name: String, hosts: [String] = []) throws -> String {
         let own = P256.Signing.PrivateKey()
         let publicKey = Certificate.PrivateKey(own).publicKey
-        let names: [GeneralName] = hosts.map { host in
-            NetworkAddress(host).map {
-                .ipAddress(ASN1OctetString(contentBytes: ArraySlice($0.bytes)))
-            } ?? .dnsName(host)
-        }
+        let names = hosts.map(Self.generalName)
         let identifier = identifier
         let certificate = try Certificate(
             version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: publicKey,

@@ -46,6 +46,7 @@ enum SecureTool: Tool {
         case "init": try initialize(directory, hosts: options.values("--host"), console)
         case "client":
             let name = try directory.checked(name: options.required("--name"))
+            try directory.checkExisting(name, hosts: nil)
             try directory.createClient(name)
             report(directory, console)
             console.print(
@@ -53,6 +54,7 @@ enum SecureTool: Tool {
                     + "--command-config \(directory.path)/\(name).properties")
         default:
             let name = try directory.checked(name: options.required("--name"))
+            try directory.checkExisting(name, hosts: options.values("--host"))
             try directory.createNode(name, hosts: options.values("--host"))
             report(directory, console)
         }

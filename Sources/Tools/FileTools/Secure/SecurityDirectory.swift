@@ -7,6 +7,10 @@ final class SecurityDirectory {
     /// The name and purpose of each created file, in order.
     private(set) var created: [(name: String, purpose: String)] = []
 
+    /// All nodes share one principal for ACLs.
+    private static let nodeUser = "node"
+    private static let otherName = "Choose another --name, or move that file away."
+
     init(_ path: String) { self.path = path }
 
     private func location(of name: String) -> String { "\(path)/\(name)" }
@@ -73,12 +77,34 @@ final class SecurityDirectory {
             key: TextFile.read(location(of: "ca.key")))
     }
 
-    func createNode(_ name: String, hosts: [String]) throws {
+    /// Throws if `NAME.pem` exists with another identity. `hosts` is `nil` for a client.
+    func checkExisting(_ name: String, hosts: [String]?) throws {
+        let file = location(of: "\(name).pem")
+        guard exists("\(name).pem") else { return }
+        let text = try TextFile.read(file)
+        let isSame: Bool
+        do {
+            isSame = try CertificateAuthority.isIdentity(
+                text, of: hosts == nil ? name : Self.nodeUser,
+                hosts: hosts.map(Self.withLoopback) ?? [])
+        } catch {
+            throw Failure("\(file) is not valid PEM: \(error)", remedy: Self.otherName)
+        }
+        guard !isSame else { return }
+        let wanted = hosts.map { "a node at \(Self.withLoopback($0).joined(separator: ", "))" }
+        throw Failure(
+            "\(file) exists, and is not the certificate of \(wanted ?? "the client \(name)").",
+            remedy: Self.otherName)
+    }
+
+    private static func withLoopback(_ hosts: [String]) -> [String] {
         var seen: Set<String> = []
-        let hosts = (hosts + ["localhost", "127.0.0.1"]).filter { seen.insert($0).inserted }
+        return (hosts + ["localhost", "127.0.0.1"]).filter { seen.insert($0).inserted }
+    }
+
+    func createNode(_ name: String, hosts: [String]) throws {
         try create("\(name).pem", "key and certificate of a node") {
-            // All nodes share one principal for ACLs.
-            try authority().identity("node", hosts: hosts)
+            try authority().identity(Self.nodeUser, hosts: Self.withLoopback(hosts))
         }
     }
 
