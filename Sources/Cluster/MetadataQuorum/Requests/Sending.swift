@@ -135,8 +135,7 @@ extension QuorumReplica {
         let error = KafkaError(rawValue: errorCode) ?? .unknownServerError
         let leader = leader < 0 ? nil : BrokerID(leader)
         let endpoint = leader.flatMap { id in
-            endpoints.first { $0.0 == id.rawValue }?.1
-                ?? voters[id]?.endpoint(settings.listenerName)
+            self.endpoint(of: id, named: endpoints.first { $0.0 == id.rawValue }?.1)
         }
         if epoch < state.leaderEpoch || error == .unknownLeaderEpoch { return false }
         if epoch > state.leaderEpoch || error == .fencedLeaderEpoch || error == .notLeaderOrFollower
@@ -158,6 +157,16 @@ extension QuorumReplica {
             return false
         default: return nil
         }
+    }
+
+    /// Returns where this member reaches the leader that a response names. The sender names the
+    /// listener that it uses itself, which is another one while the listeners are being replaced.
+    private func endpoint(of leader: BrokerID, named: QuorumEndpoint?) -> QuorumEndpoint? {
+        guard let voter = voters[leader] else { return named }
+        let isStatic = controls.votersOffset == nil
+        let isKnown = voter.listeners.contains { $0.endpoint == named }
+        let own = voter.endpoint(settings.listenerName)
+        return isStatic || isKnown ? own : named ?? own
     }
 
     /// Transitions to the leader and epoch in a message. Returns whether they were new information.
