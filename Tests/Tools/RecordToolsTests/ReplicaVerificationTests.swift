@@ -28,6 +28,14 @@ import Testing
         #expect(it.compare([]).isEmpty)
     }
 
+    @Test func onePassEndsAlthoughTheLogKeepsGrowing() {
+        var it = comparison()
+        #expect(it.compare([fetched(1, 10, (4, 7), (9, 8)), fetched(2, 5, (4, 7))]).isEmpty)
+        #expect(!it.hasCoveredFirstEnd)
+        #expect(it.compare([fetched(1, 20, (9, 8), (19, 1)), fetched(2, 10, (9, 8))]).isEmpty)
+        #expect(it.hasCoveredFirstEnd && it.lag == 10)
+    }
+
     @Test func ignoresBatchesBeyondHighWatermark() {
         var it = comparison()
         let found = it.compare([fetched(1, 5, (4, 7), (9, 8)), fetched(2, 5, (4, 7), (9, 99))])

@@ -31,6 +31,12 @@ struct ReplicaComparison {
     private(set) var offset: Int64
     /// The number of records between `offset` and the highest high watermark in the last responses.
     private(set) var lag: Int64 = 0
+    /// The highest high watermark in the first responses.
+    private var firstEnd: Int64?
+
+    /// Whether the records that existed at the start have been compared. Under load, `lag` may
+    /// never be 0.
+    var hasCoveredFirstEnd: Bool { offset >= firstEnd ?? .max }
 
     init(_ partition: TopicPartition, from offset: Int64) {
         self.partition = partition
@@ -69,7 +75,9 @@ struct ReplicaComparison {
             index += 1
             if case .offsets = differences.last { break }
         }
-        lag = (fetched.map(\.highWatermark).max() ?? -1) - offset
+        let end = fetched.map(\.highWatermark).max() ?? -1
+        firstEnd = firstEnd ?? end
+        lag = end - offset
         return differences
     }
 

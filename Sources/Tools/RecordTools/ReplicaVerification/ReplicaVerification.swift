@@ -15,7 +15,7 @@ final class ReplicaVerification {
             []
         /// The partition whose comparison is furthest behind.
         var slowest: ReplicaComparison?
-        /// Whether all partitions have been compared up to their high watermarks.
+        /// Whether all partitions have been compared up to their first high watermarks.
         var isDone = true
     }
 
@@ -77,7 +77,7 @@ final class ReplicaVerification {
                 comparisons[partition] = comparison
             }
             if comparison.lag > round.slowest?.lag ?? -1 { round.slowest = comparison }
-            if !isWhole || comparison.lag > 0 { round.isDone = false }
+            if !comparison.hasCoveredFirstEnd { round.isDone = false }
         }
         return round
     }
