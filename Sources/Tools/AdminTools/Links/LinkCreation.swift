@@ -45,11 +45,14 @@ extension LinkSession {
             return
         }
         var notes: [LinkFinding] = []
+        var effects: [String] = []
         if before == nil {
             if !options.has("--force") {
                 let findings = try dryRun(values)
                 try Self.check(findings, values, "Link \(name) was not created.")
                 notes = findings.filter { $0.kind == .user || $0.kind == .omitted }
+                effects = findings.filter { $0.kind == .selected && $0.subject.isEmpty }
+                    .map(\.message)
             }
             try send(values, LinkCommand(.create))
         }
@@ -61,7 +64,7 @@ extension LinkSession {
         let next = "The topics are read-only until they are promoted. Follow the copy with:\n  "
         show(
             link,
-            [outcome, text.topics, text.findings] + (isReverse ? text.alignment : [])
+            [outcome, text.topics, text.findings] + effects + (isReverse ? text.alignment : [])
                 + [next + command("describe")])
     }
 
