@@ -324,3 +324,25 @@ def test_mariadb_values_outside_of_their_declared_range(lake):  # noqa: F811
     database.sql("ALTER TABLE shop.t ADD f boolean, ADD g boolean DEFAULT true; UPDATE shop.t SET f = 5")
     until_rows(lake, "shop.t", [{"id": 1, "n": 2**64 - 1, "f": 5, "g": 1}])
     database.verify("db.shop.t")
+
+
+def captured_table(lake):  # noqa: F811
+    """Returns a database whose table `shop.t` has been copied."""
+    database = Database(lake)
+    database.sql(f"CREATE TABLE shop.t ({PLAIN}); INSERT INTO shop.t VALUES (1, 'x')")
+    database.capture()
+    until_rows(lake, "shop.t", [{"id": 1, "a": "x"}])
+    return database
+
+
+@pytest.mark.postgres
+def test_a_deleted_topic_returns_with_its_configs_and_stops_the_table(lake):  # noqa: F811
+    database, topic = captured_table(lake), "db.shop.t"
+    lake.tool("topics", "--delete", "--topic", topic)
+    wait_for(lambda: topic not in lake.tool("topics", "--list").split(), "deletion", TIMEOUT, 0.2)
+    database.sql("UPDATE shop.t SET a = 'y'")
+    lake.await_state(topic, "stopped", "deleted and created again")
+    assert "max.message.bytes=16777216" in lake.tool("topics", "--describe", "--topic", topic)
+    lake.repair("--describe", topic, code=1)
+    lake.follow_advice(topic, "rebuild")
+    until_rows(lake, "shop.t", [{"id": 1, "a": "y"}])

@@ -300,6 +300,9 @@ public final class Producer: Sendable {
     /// Why buffered records cannot be sent; `nil` if no reason is known.
     package var obstacle: String? { loop.enter { core, _ in (core.obstacle, false) } }
 
+    /// The topics that records are waiting for, and that the brokers report as unknown, sorted.
+    package var missingTopics: [String] { loop.enter { core, _ in (core.missingTopics, false) } }
+
     /// Sends all buffered records without lingering, and waits until each has succeeded or failed.
     ///
     /// - Throws: the error of a record that was enqueued without `whenDone`, if this task has

@@ -34,6 +34,17 @@ extension ProducerCore {
         return topic
     }
 
+    /// The topics that records are waiting for, and that the brokers report as unknown, sorted.
+    package var missingTopics: [String] {
+        let awaited = UTF8Set(waits.topics.map(\.topic))
+        var missing: [String] = []
+        for (name, topic) in topics
+        where network.metadata.topics[name]?.error == .unknownTopicOrPartition {
+            if awaited.contains(name) || !topic.isEmpty { missing.append(name) }
+        }
+        return missing.sortedByBytes()
+    }
+
     /// Runs before a metadata refresh. Drops idle topics, and allows auto-creation only while a
     /// topic in use is missing. Otherwise a refresh would recreate deleted topics.
     mutating func forgetIdleTopics(_ now: ClientInstant) {

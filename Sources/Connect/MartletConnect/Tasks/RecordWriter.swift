@@ -14,7 +14,7 @@ struct RecordWriter: Sendable {
     init(_ task: TaskRun, _ producer: Producer) throws {
         self.task = task
         self.producer = producer
-        topics = try TopicCreator(task)
+        topics = try TopicCreator(task, producer)
     }
 
     /// - Parameters:

@@ -29,7 +29,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     private init(_ task: TaskRun, unbatchedTopics: Set<String>) throws {
         self.task = task
         self.unbatchedTopics = unbatchedTopics
-        producer = try Producer(task.clients.producer(task.id), logger: task.log)
+        producer = try TopicCreator.producer(task, task.clients.producer(task.id))
         writer = try RecordWriter(task, producer)
         commits = SourceCommits(task)
     }

@@ -42,8 +42,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         self.task = task
         self.takeover = takeover
         let id = task.id.transactionalID(group: task.worker.groupID)
-        producer = try Producer(
-            task.clients.producer(task.id, transactionalID: id), logger: task.log)
+        producer = try TopicCreator.producer(
+            task, task.clients.producer(task.id, transactionalID: id))
         writer = try RecordWriter(task, producer)
         boundary = TransactionBoundary(task.config, worker: task.worker)
         var interval = task.worker.flushInterval
