@@ -346,3 +346,15 @@ def test_a_deleted_topic_returns_with_its_configs_and_stops_the_table(lake):  # 
     lake.repair("--describe", topic, code=1)
     lake.follow_advice(topic, "rebuild")
     until_rows(lake, "shop.t", [{"id": 1, "a": "y"}])
+
+
+@pytest.mark.postgres
+def test_describe_names_a_connector_that_cannot_reach_its_database(lake):  # noqa: F811
+    database, retrying = captured_table(lake), "The connector db makes no progress: The task is retrying"
+    lake.repair("--describe", "db.shop.t")
+    database.server.stop("immediate")
+    try:
+        wait_for(lambda: retrying in lake.repair("--describe", "db.shop.t", code=None), "retries", TIMEOUT, 0.3)
+        assert retrying in lake.repair("--describe", "db.shop.t", code=1)
+    finally:
+        database.server.start()

@@ -69,6 +69,8 @@ struct RemoteConnector {
 enum ConnectorState {
     case running
     case idle(reason: String)
+    /// It is stalled or retries after an error, and may recover by itself.
+    case retrying(reason: String)
     /// The workers could not be queried.
     case unknown(reason: String)
 }
@@ -146,9 +148,13 @@ struct ConnectorLookup {
                 return failure.map { .unknown(reason: $0) }
                     ?? .idle(reason: "No running worker has the connector \(name).")
             }
-            guard let idle = own.first(where: \.isIdle) else { return .running }
-            let error = idle.error.map { ": \($0)" } ?? "."
-            return .idle(reason: "The connector \(name) is \(idle.state)\(error)")
+            guard
+                let run = own.first(where: \.isIdle)
+                    ?? own.first(where: { $0.isRetrying || $0.isStalled })
+            else { return .running }
+            let error = run.error.map { ": \($0)" } ?? "."
+            if run.isIdle { return .idle(reason: "The connector \(name) is \(run.state)\(error)") }
+            return .retrying(reason: "The connector \(name) makes no progress\(error)")
         }
     }
 

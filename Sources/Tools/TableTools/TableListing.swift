@@ -30,7 +30,8 @@ enum TableListing {
             ? 0 : 1
     }
 
-    /// Names the tables' connectors that are not known to run. Returns whether one is idle.
+    /// Names the tables' connectors that are not known to run. Returns whether one is idle or
+    /// retrying.
     private static func reportConnectors(
         of tables: [TableOverview], _ cluster: AdminSession, _ console: Console
     ) -> Bool {
@@ -48,6 +49,9 @@ enum TableListing {
             case .idle(let reason):
                 hasIdle = true
                 console.error("Tables get no changes. \(reason)")
+            case .retrying(let reason):
+                hasIdle = true
+                console.error("Tables may get no changes. \(reason)")
             case .unknown(let reason):
                 console.error("The state of the connector \(name) was not checked: \(reason)")
             }

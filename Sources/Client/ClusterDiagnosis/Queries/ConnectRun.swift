@@ -20,11 +20,11 @@ package struct ConnectRun: Equatable {
     /// Whether no worker runs it.
     var isUnassigned: Bool { state == "UNASSIGNED" }
     /// Whether its worker reports that it runs without making progress.
-    var isStalled: Bool {
+    package var isStalled: Bool {
         state == "RUNNING" && error?.hasPrefix("The task is stalled") == true
     }
     /// Whether it runs with an error, and is not stalled.
-    var isRetrying: Bool { state == "RUNNING" && error != nil && !isStalled }
+    package var isRetrying: Bool { state == "RUNNING" && error != nil && !isStalled }
 }
 
 extension ConnectRun {
