@@ -358,3 +358,15 @@ def test_describe_names_a_connector_that_cannot_reach_its_database(lake):  # noq
         assert retrying in lake.repair("--describe", "db.shop.t", code=1)
     finally:
         database.server.start()
+
+
+@pytest.mark.postgres
+def test_verify_names_an_idle_connector_instead_of_a_rebuild(lake):  # noqa: F811
+    database = captured_table(lake)
+    lake.api.call("PUT", "/connectors/db/stop", None, 204)
+    wait_for(lambda: "STOPPED" in lake.repair("--describe", "db.shop.t", code=None), "stop", TIMEOUT, 0.3)
+    wait_for(lambda: database.sql("SELECT active FROM pg_replication_slots") == "f\n", "idle slot", TIMEOUT, 0.1)
+    database.sql("UPDATE shop.t SET a = 'y'")
+    output = database.verify("db.shop.t", code=1)
+    assert output.startswith("The connector db is STOPPED."), output
+    assert "differs from its database" in output and "rebuild" not in output

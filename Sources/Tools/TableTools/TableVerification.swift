@@ -73,12 +73,13 @@ struct TableVerification {
     func run(_ console: Console) throws -> Int32 {
         let table = try open()
         let isDatabase = options.has("--database")
-        let result = try isDatabase ? compareWithDatabase(table) : compareWithTopic(table)
+        let (result, connectorProblem) =
+            try isDatabase ? compareWithDatabase(table) : (compareWithTopic(table), nil)
         let stored = table.metadata.properties[TableOffsets.prefix + overview.topic]
         let capture = isDatabase ? stored.flatMap { TableOffsets($0) }?.state.capture : nil
         let report = VerificationReport(
             result: result, table: try cluster.table(of: overview.topic), isDatabase: isDatabase,
-            blindSpots: capture?.undetectableDifferences ?? [])
+            blindSpots: capture?.undetectableDifferences ?? [], connectorProblem: connectorProblem)
         console.print(options.has("--json") ? "\(report.json)" : report.text)
         return report.exitCode
     }
@@ -113,11 +114,13 @@ struct TableVerification {
 
     // MARK: Databases
 
-    private func compareWithDatabase(_ table: OpenTable) throws -> Comparison {
+    /// Returns the comparison, and the reason if the connector sends no changes at its end.
+    private func compareWithDatabase(_ table: OpenTable) throws -> (Comparison, String?) {
         guard settings.mode == .cdc else {
             throw Failure.usage("--database needs a table whose martlet.table.mode is cdc.")
         }
-        let connector = try ConnectorLookup(options, cluster).connector(of: overview)
+        let lookup = try ConnectorLookup(options, cluster)
+        let connector = try lookup.connector(of: overview)
         guard !connector.hasTransforms else {
             throw Failure(
                 "The connector \(connector.name) has transforms, so the table need not equal one "
@@ -138,10 +141,14 @@ struct TableVerification {
                     "Put the value into a properties file, and pass that with --connector-config.")
         }
         let config = connector.config.merging(own) { $1 }
-        return try DatabaseComparison.run(table) { visit in
+        let result = try DatabaseComparison.run(table) { visit in
             try readRows(config, isPostgres: connector.isPostgres, visit)
         } catchUp: {
             try catchUp()
+        }
+        switch lookup.states(of: [connector.name])[0] {
+        case .idle(let reason), .retrying(let reason): return (result, reason)
+        case .running, .unknown: return (result, nil)
         }
     }
 
@@ -196,6 +203,8 @@ struct VerificationReport {
     let isDatabase: Bool
     /// The ways in which the table can differ although the comparison has found nothing.
     let blindSpots: [String]
+    /// Why the connector sends no changes; `nil` if it does, or was not checked.
+    let connectorProblem: String?
 
     /// Whether the table will get the topic's further records by itself.
     private var isWritten: Bool { ![.stopped, .failing, .silent].contains(table.state) }
@@ -222,6 +231,7 @@ struct VerificationReport {
                     + ($0.details.isEmpty ? "" : ": " + $0.details.joined(separator: ", "))
             }
         }
+        if let connectorProblem { lines.insert(connectorProblem, at: 0) }
         return (lines + notes).joined(separator: "\n")
     }
 
@@ -242,7 +252,11 @@ struct VerificationReport {
             notes.append(
                 "Once their cause is fixed, \(Remedy.replay(table.topic)) writes the bad records.")
         }
-        if result.differences > (isDatabase ? 0 : result.counts[.bad] ?? 0) {
+        if result.differences > 0, connectorProblem != nil {
+            notes.append(
+                "The table lacks the changes that its connector has not sent. Fix or resume the "
+                    + "connector, and then verify again.")
+        } else if result.differences > (isDatabase ? 0 : result.counts[.bad] ?? 0) {
             notes.append("\(Remedy.rebuild(table.topic)) replaces the rows.")
         }
         return notes
