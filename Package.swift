@@ -461,8 +461,8 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/TableTools",
         [
-            "BlockingAdmin", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore", "Iceberg",
-            "IcebergOperations",
+            "BlockingAdmin", "ChangeCapture", "ClusterDiagnosis", "ConnectCore",
+            "ConnectWorkerCore", "Iceberg", "IcebergOperations",
             "KafkaConfig", "KafkaRecords", "KafkaText", "Logging", "MartletClient",
             "MartletHTTPClient", "MartletRegistry", "MySQLConnector", "NodeCommands", "NodeStatus",
             "PostgresConnector", "RegistryService", "RowConversion", "SchemaLanguages",

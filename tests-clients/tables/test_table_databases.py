@@ -49,14 +49,14 @@ class Database:
     def sql(self, text):
         return self.server.sql("postgres", text) if self.is_postgres else self.server.sql(text)
 
-    def capture(self):
+    def capture(self, *options, code=0):
         scheme, name = ("postgresql", "postgres") if self.is_postgres else ("mariadb", "shop")
-        self.lake.tool(
+        return self.lake.tool(
             "tables", "capture", "--name", "db", "--connect", f"http://127.0.0.1:{self.lake.api.port}",
             "--database", f"{scheme}://{self.user}@127.0.0.1:{self.server.port}/{name}",
             "--config", f"database.password={self.password}",
             *["--config", "martlet.table.check.interval.ms=500"] * self.is_postgres,
-            "--topic-config", "martlet.table.commit.interval.ms=300")
+            "--topic-config", "martlet.table.commit.interval.ms=300", *options, code=code, with_errors=True)
 
     def connect(self, **settings):
         """Creates a connector with Debezium's defaults."""
@@ -370,3 +370,27 @@ def test_verify_names_an_idle_connector_instead_of_a_rebuild(lake):  # noqa: F81
     output = database.verify("db.shop.t", code=1)
     assert output.startswith("The connector db is STOPPED."), output
     assert "differs from its database" in output and "rebuild" not in output
+
+
+@pytest.mark.postgres
+def test_capture_rejects_a_name_that_matches_no_table(lake):  # noqa: F811
+    database = Database(lake)
+    database.sql(f"""
+        CREATE TABLE shop.orders ({PLAIN}); CREATE TABLE shop.keyless (id int);
+        CREATE TABLE shop.parts ({PLAIN}) PARTITION BY RANGE (id)""")
+    existing = r"shop.orders,shop.keyless,shop.parts,shop.o\w{1\,9}"
+    assert "matches 'shop.order' in --tables" in database.capture("--tables", f"{existing},shop.order", code=1)
+    assert "SCHEMA.TABLE" in database.capture("--tables", "orders", code=1)
+    assert lake.api.get("/connectors") == []
+    assert database.sql("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication") == ""
+    database.capture("--tables", existing)
+    lake.await_state("db.shop.orders", "running")
+
+
+@pytest.mark.postgres
+def test_capture_of_a_table_that_is_created_later(lake):  # noqa: F811
+    database = Database(lake)
+    assert "--config table.include.list=" in database.capture("--tables", "shop.t", code=1)
+    database.capture("--config", "table.include.list=shop.t")
+    database.sql(f"CREATE TABLE shop.t ({PLAIN}); INSERT INTO shop.t VALUES (1, 'x')")
+    until_rows(lake, "shop.t", [{"id": 1, "a": "x"}])

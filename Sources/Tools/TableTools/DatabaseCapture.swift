@@ -64,7 +64,11 @@ enum DatabaseCapture {
             throw Failure("The topic \(topic) exists already.", remedy: "Choose another --name.")
         }
         try checkTopicConfigs(config, topic: prefix + "table", cluster)
-        try ConnectService(url: options.required("--connect")).send("POST", "/connectors", body)
+        let service = ConnectService(url: try options.required("--connect"))
+        if let list = options.value("--tables") {
+            try TableSelection(config: config, service: service).check(list, console)
+        }
+        try service.send("POST", "/connectors", body)
         console.print(
             "Created the connector \(name). It copies each table to a topic \(prefix)*, whose Iceberg "
                 + "table martlet tables --list shows.")

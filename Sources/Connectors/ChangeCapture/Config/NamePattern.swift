@@ -54,7 +54,7 @@ package struct NamePattern: Sendable, Equatable {
     }
 
     /// Splits a list at its commas. As in Debezium, `\,` is a comma within a pattern.
-    static func split(_ text: String) -> [String] {
+    package static func split(_ text: String) -> [String] {
         guard !text.javaTrimmed.isEmpty else { return [] }
         var patterns: [String] = []
         var pattern = String.UnicodeScalarView()
