@@ -391,6 +391,7 @@ def test_capture_rejects_a_name_that_matches_no_table(lake):  # noqa: F811
 def test_capture_of_a_table_that_is_created_later(lake):  # noqa: F811
     database = Database(lake)
     assert "--config table.include.list=" in database.capture("--tables", "shop.t", code=1)
-    database.capture("--config", "table.include.list=shop.t")
+    assert "after a few seconds" in database.capture("--config", "table.include.list=shop.t")
+    assert "After martlet tables capture" in lake.tool("tables", "--list")
     database.sql(f"CREATE TABLE shop.t ({PLAIN}); INSERT INTO shop.t VALUES (1, 'x')")
     until_rows(lake, "shop.t", [{"id": 1, "a": "x"}])

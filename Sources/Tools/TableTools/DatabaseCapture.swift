@@ -71,7 +71,7 @@ enum DatabaseCapture {
         try service.send("POST", "/connectors", body)
         console.print(
             "Created the connector \(name). It copies each table to a topic \(prefix)*, whose Iceberg "
-                + "table martlet tables --list shows.")
+                + "table martlet tables --list shows after a few seconds.")
         return 0
     }
 

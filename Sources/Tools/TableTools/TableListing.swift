@@ -15,7 +15,9 @@ enum TableListing {
         if options.has("--json") {
             console.print("\(JSONValue.array(tables.map { $0.json(withPartitions: !isList) }))")
         } else if tables.isEmpty {
-            console.print("No topic is a table. \(AdminSession.tableRemedy)")
+            console.print(
+                "No topic is a table. After martlet tables capture, the tables appear within a few "
+                    + "seconds. For other topics: \(AdminSession.tableRemedy)")
         } else {
             console.print(isList ? list(tables) : tables.map(description).joined(separator: "\n\n"))
         }
