@@ -35,6 +35,8 @@ class Expiry(Workload):
     """Thousands of segments of a tiered topic expire, none of them early, after a consumer has read them."""
 
     SECONDS = 120
+    # Uploads that a fault has interrupted stay in the store until a sweep, which is minutes away.
+    MAX_ORPHANS = 20
     output = ("expiring", 4)
     config = {}
 
@@ -54,18 +56,25 @@ class Expiry(Workload):
         self.starts()
         return super().positions()
 
-    def is_empty(self):
-        """Whether the store and the disks have none of the records."""
-        topic = self.output[0]
-        stored = matching(self.cluster.folder.parent / "store", f"**/{topic}-*/**/*.log")
-        return not stored and not any(tiered.local_bytes(node, topic) for node in self.cluster.nodes)
+    def local_segments(self):
+        """Returns the replicas' segments that have records. A broker that was away during a move keeps a stray."""
+        pattern = f"{self.output[0]}-[0-9]/*.log"
+        paths = [path for node in self.cluster.nodes for path in matching(node.folder / "data", pattern)]
+        try:
+            return [path for path in paths if path.stat().st_size]
+        except FileNotFoundError:  # deleted since the listing
+            return paths
+
+    def stored_segments(self):
+        return matching(self.cluster.folder.parent / "store", f"{self.output[0]}-*/*/*.log")
 
     def finish(self):
         check_followed(self.follower.lines, self.loads)
         counts = [load.count for load in self.loads]
         wait_for(lambda: self.starts() == counts, "expiry of all records", self.SECONDS + TIMEOUT, 1)
-        wait_for(self.is_empty, "deletion of the segments", TIMEOUT, 1)
-        return f"{sum(counts)} records, all read and expired"
+        wait_for(lambda: not self.local_segments(), "deletion of the local segments", TIMEOUT, 1)
+        wait_for(lambda: len(self.stored_segments()) <= self.MAX_ORPHANS, "deletion in the store", TIMEOUT, 1)
+        return f"{sum(counts)} records, all read and expired; {len(self.stored_segments())} segments left in the store"
 
 
 class LocalExpiry(Expiry):

@@ -569,6 +569,7 @@ def finish(workloads):
         try:
             print(f"{check.__qualname__}: {check() or 'no difference'}", flush=True)
         except AssertionError as failure:
+            print(f"{check.__qualname__} FAILED: {failure}", flush=True)
             failures.append(failure)
     if failures:
         raise ExceptionGroup("checkers failed", failures)
