@@ -38,7 +38,7 @@ def pytest_sessionstart(session):
 @pytest.fixture(params=[
     pytest.param(False, id="untimed"), pytest.param(True, id="timed", marks=pytest.mark.timing)])
 def timed(request):
-    """Whether to assert the test's bounds on real time, which only `make bench` does."""
+    """Whether to assert the test's bounds on real time, which only `-m timing` selects."""
     return request.param
 
 

@@ -105,7 +105,7 @@ soak:
 RUN_STAGES = scripts/install-packages python3 && \
     exec python3 scripts/release_check.py $(if $(AGAIN),--again) $(if $(LIST),--list)
 
-## all-features: all features together on three secured nodes under faults, for an hour; SECONDS=, SEED=, FAULTS=
+## all-features: all features together on four secured nodes under faults, for an hour; SECONDS=, SEED=, FAULTS=
 all-features: programs clients
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/release/test_all_features.py
 

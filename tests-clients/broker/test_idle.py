@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import statistics
 import time
 import urllib.request
 
@@ -54,6 +55,20 @@ def test_an_idle_node_wakes_rarely(new_server):
     create(node, "quiet")
     time.sleep(25)  # The work that follows the start is not measured.
     assert wakeups_besides_heartbeats(node, 30) < 30
+
+
+@pytest.mark.timing
+def test_a_node_starts_in_50_ms_and_idles_in_30_mb(new_server):
+    """The bounds of bench/bench.py for the README's headline."""
+    times = []
+    for number in range(9):
+        node = new_server(f"node-{number}")
+        times.append(node.start())
+        if number < 8:
+            node.stop()
+    wait_for(lambda: wakeups_besides_heartbeats(node, 2.5) == 0, "a period without wakeups", seconds=120)
+    print(f"start: {statistics.median(times) * 1000:.0f} ms; idle: {node.resident_bytes() / 1e6:.1f} MB")
+    assert statistics.median(times) < 0.05 and node.resident_bytes() < 30e6
 
 
 def test_metrics_of_a_sleeping_node_are_current(new_server):

@@ -28,7 +28,7 @@ CLUSTERS = {
 }
 COMMON = [
     workloads.Numbered, workloads.Transactions, workloads.Queue, workloads.Compaction, workloads.Tiering,
-    expiry_workloads.Expiry]
+    expiry_workloads.Expiry, expiry_workloads.LocalExpiry]
 SETTINGS = {key: value for key, value in test_all_features.SETTINGS.items() if key not in test_chaos.CLUSTER}
 
 

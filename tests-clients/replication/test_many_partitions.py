@@ -7,10 +7,11 @@ import os
 import threading
 import time
 
+import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
-from martlet_server import wait_for
+from martlet_server import matching, wait_for
 
 PARTITIONS = int(os.environ.get("PARTITIONS", "500"))
 # For machines that are busy with other things.
@@ -84,3 +85,26 @@ def test_many_partitions_do_not_hold_up_the_quorum(new_cluster, timed):
     if timed:
         assert longest < 5 * PATIENCE
     cluster.stop()
+
+
+@pytest.mark.timing
+def test_20000_partitions_have_new_leaders_within_two_seconds(new_cluster):
+    cluster = new_cluster()
+    cluster.start()
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    for name in (f"many-{number}" for number in range(20)):
+        admin.create_topics([NewTopic(name, 1000, 3)], request_timeout=120)[name].result(120)
+
+    def leaders():
+        return [leader for leader, _, _ in wire.metadata(cluster.node(2).port)[1].values()]
+
+    wait_for(lambda: len(leaders()) == 20_000, "all partitions", 300)
+    wait_for(lambda: all(len(matching(node.folder / "data", "many-*")) == 20_000 for node in cluster.nodes),
+             "all logs", 300, 1)
+    cluster.healed(300)
+    begun = time.monotonic()
+    cluster.node(1).kill()
+    wait_for(lambda: set(leaders()) == {2, 3}, "new leaders", 120)
+    seconds = time.monotonic() - begun
+    print(f"new leaders after {seconds:.2f} s")
+    assert seconds < 2 * PATIENCE

@@ -17,7 +17,7 @@ MARKERS = {
     "core": "needs no server but Martlet and no browser; assigned automatically",
     "slow": "too long for every commit; one share of `make verify`, and a stage in scripts/release_stages.py run it",
     "soak_only": "a slow test in no share: it takes over two minutes, or needs a program that Debian lacks",
-    "timing": "asserts an upper bound on real time; `make bench`",
+    "timing": "asserts an upper bound on real time; `make release-check` and `make bench`",
 } | {suite: "needs a program that scripts/install-servers unpacks" for suite in suites.FIXTURES}
 # The files with the longest tests. They start first, so that no worker is left running alone.
 LONGEST = [
@@ -125,7 +125,7 @@ def omissions(reports: list[pytest.TestReport], selected: str) -> Iterator[tuple
     if not any("slow" in report.keywords for report in ran):
         yield "long-running tests", "make soak, make release-check"
     if "timing" not in selected:
-        yield "bounds on real time", "make bench"
+        yield "bounds on real time", "make release-check STAGES=timing"
     yield "compatibility with releases", "make check-released (part of make verify)"
 
 
