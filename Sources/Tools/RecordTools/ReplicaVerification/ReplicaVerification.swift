@@ -27,6 +27,9 @@ final class ReplicaVerification {
     private var comparisons: [TopicPartition: ReplicaComparison] = [:]
     /// The brokers that did not respond, tracked so that each outage is reported once.
     private var away: Set<BrokerID> = []
+    /// Whether the last round has advanced in a partition that has more records. An idle broker
+    /// must then not delay the next one.
+    private var isCatchingUp = false
 
     /// Looks up the offset that `start` denotes in each partition, where the comparison begins.
     init(
@@ -66,6 +69,7 @@ final class ReplicaVerification {
             }
         }
         var round = Round()
+        isCatchingUp = false
         for partition in comparisons.keys.sorted() {
             guard var comparison = comparisons[partition] else { continue }
             let fetched = responses[partition] ?? []
@@ -73,6 +77,9 @@ final class ReplicaVerification {
             if isWhole {
                 for difference in comparison.compare(fetched.sorted { $0.replica < $1.replica }) {
                     round.differences.append((partition, difference))
+                }
+                if comparison.lag > 0, comparison.offset != comparisons[partition]?.offset {
+                    isCatchingUp = true
                 }
                 comparisons[partition] = comparison
             }
@@ -93,8 +100,8 @@ final class ReplicaVerification {
     private func request(_ partitions: [TopicPartition]) -> FetchRequest {
         FetchRequest(
             // The replica ID for debugging consumers, which followers also serve.
-            replicaID: SpecialReplicaID.debugging, maxWaitMs: settings.waitMilliseconds,
-            minBytes: 1,
+            replicaID: SpecialReplicaID.debugging,
+            maxWaitMs: isCatchingUp ? 0 : settings.waitMilliseconds, minBytes: 1,
             topics: partitions.grouped.map { topic, numbers in
                 .init(
                     topic: topic,
