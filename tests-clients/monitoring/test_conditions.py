@@ -198,7 +198,7 @@ def test_a_table_stops_and_then_drops_records(new_lake, new_watch):
     lake.write("orders", [{"n": 1}])
     lake.catch_up("orders")
     watch = new_watch(lake.node)
-    lake.write("orders", [{"n": "text"}] * 99)
+    lake.write("orders", [b"not JSON"] * 99)
     watch.shows("table-stopped")
 
     lake.configure("orders", errors="table")
