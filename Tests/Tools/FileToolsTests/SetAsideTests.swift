@@ -73,12 +73,12 @@ import ToolTestSupport
         let result = tools.capture("set-aside", "export", directory)
         #expect(try field("offset", result.out) == "2 6 7")
         #expect(try field("transaction", result.out) == "committed committed committed")
-        #expect(result.err == "")
+        #expect(result.errors == "")
 
         try FileManager.default.removeItem(atPath: "\(root.path)/t-0/00000000000000000000.log")
         let partial = tools.capture("set-aside", "export", directory)
         #expect(try field("offset", partial.out) == "6 7")
-        #expect(partial.err.contains("producer 1 may have records before offset 3"))
+        #expect(partial.errors.contains("producer 1 may have records before offset 3"))
     }
 
     @Test func listsSetAsideAndStrayDirectories() throws {
