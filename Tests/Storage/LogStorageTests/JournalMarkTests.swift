@@ -56,7 +56,7 @@ import Testing
     @Test func replayWaitsUntilItsDirectoryHasAReadableID() throws {
         let files = node.files.afterKill()
         try files.overwrite("\(TestLog.root)/meta.properties", at: 0, with: Array("version=7".utf8))
-        #expect(throws: FileError.self) { try files.replayJournal() }
+        #expect(throws: LogDirectoryError.self) { try files.replayJournal() }
         expectRejection(in: TestLog.root, files)
         try Self.format(TestLog.root, as: 1, files)
         #expect(try files.recoveredValues() == all)
