@@ -213,9 +213,9 @@ def test_jdbc_sink(server, worker, postgres):
 
 
 def slot_lag(postgres, slot):
-    """Bytes of the log that the server has to keep for a slot."""
+    """Bytes of the log that the server has to keep for a slot. A slot that is being created has no position."""
     return int(postgres.sql("postgres", "SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), confirmed_flush_lsn)::bigint FROM "
-                            f"pg_replication_slots WHERE slot_name = '{slot}'") or 0)
+                            f"pg_replication_slots WHERE slot_name = '{slot}'").strip() or 0)
 
 
 def test_pgbench(server, worker, postgres):
