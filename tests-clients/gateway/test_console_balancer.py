@@ -14,7 +14,8 @@ from martlet_server import BINARY, wait_for
 
 
 def test_a_slow_drain_is_shown_and_paused(browser, new_cluster, tmp_path):
-    cluster = new_cluster()
+    # The test machine's disk may be nearly full.
+    cluster = new_cluster(martlet_balance_disk_percent=100)
     cluster.start()
 
     def run(*words, codes=(0,)):
