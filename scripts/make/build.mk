@@ -34,7 +34,8 @@ select = grep -qsx '$3' $2 || { mkdir -p $(dir $2); rm -f $1; echo '$3' >$2; }
 PROGRAMS := exactly-once-copy record-pipe word-count order-totals order-quotes
 # Servers for `make soak` that Debian lacks.
 FROM_CONDA := $(addprefix .build/,seaweedfs minio opensearch mysql mongodb)
-LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
+# BoringSSL needs the headers of the C++ library, which Swift itself does not.
+LIBRARIES := libstdc++-12-dev libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
 
 build-core: libraries
 	@scripts/build martlet-core "the node" env $(RELEASE_BUILD)
