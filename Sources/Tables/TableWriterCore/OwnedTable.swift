@@ -132,6 +132,22 @@ final class OwnedTable {
         throw WriterFailure(.outdated, "\(reason) the table \(table.identifier).")
     }
 
+    /// The offsets up to which the current snapshot has the rows. They are `offsets`, unless the
+    /// table was rolled back to a snapshot with earlier ones.
+    var heldOffsets: TableOffsets? {
+        guard case .rolledBack(var earlier?) = lineage, let offsets else { return offsets }
+        if earlier.state.firstOwnID == nil { earlier.state = offsets.state }
+        earlier.state.requestID = offsets.state.requestID
+        return earlier
+    }
+
+    /// The reason to stop, if the table was rolled back to unknown offsets.
+    var unknownRollback: String? {
+        guard lineage == .rolledBack(nil) else { return nil }
+        return "The table \(table.identifier) was rolled back or replaced, so it lacks records "
+            + "below its offsets, and no snapshot shows which."
+    }
+
     /// The time of the last commit of offsets, in ms since 1970.
     var lastCommitMs: Int64? {
         offsets?.origin.flatMap {

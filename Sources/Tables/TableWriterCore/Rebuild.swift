@@ -29,7 +29,7 @@ final class Rebuild {
         // Two indexes of the same keys may not fit in the memory.
         table.keys = nil
         self.goal = goal
-        badRecords = BadRecords(after: table.offsets?.positions ?? [])
+        badRecords = BadRecords(after: table.heldOffsets?.positions ?? [])
         self.requestID = requestID
         let old = table.offsets?.state ?? TableState()
         var offsets = context.offsets(start, of: extent.topicID)

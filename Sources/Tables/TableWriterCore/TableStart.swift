@@ -21,7 +21,7 @@ struct TableStart {
         _ context: WriterContext
     ) throws {
         state = context.state(of: owned)
-        guard var offsets = owned.offsets, let origin = offsets.origin else {
+        guard let offsets = owned.heldOffsets, let origin = owned.offsets?.origin else {
             stored = extent.starts
             positions = extent.starts
             if let resumption { resume(resumption, accepting: nil) }
@@ -29,18 +29,10 @@ struct TableStart {
         }
         let name = owned.table.identifier
         var gaps: [String] = []
-        switch owned.lineage {
-        case .intact: break
-        case .rolledBack(let earlier?):
-            offsets = earlier
-            state = earlier.state.firstOwnID == nil ? state : earlier.state
-            state.requestID = owned.offsets?.state.requestID ?? 0
+        if let reason = owned.unknownRollback {
+            gaps.append("\(reason) Setting its current snapshot to \(origin.id) also repairs that.")
+        } else if owned.lineage != .intact {
             notices.append("The table \(name) was rolled back. Reading the later records again.")
-        case .rolledBack(nil):
-            gaps.append(
-                "The table \(name) was rolled back or replaced, so it lacks records below its "
-                    + "offsets, and no snapshot shows which. Setting its current snapshot to "
-                    + "\(origin.id) also repairs that.")
         }
         stored =
             offsets.topicID == extent.topicID ? extent.extend(offsets.positions) : extent.starts

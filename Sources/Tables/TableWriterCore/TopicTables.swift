@@ -145,7 +145,7 @@ final class TopicTables {
         let settings = context.settings
         let name = TableIdentifier(namespace: settings.namespace, name: settings.name)
         let known = data
-        let offsets = known?.offsets
+        let (offsets, lineage) = (known?.offsets, known?.lineage)
         data = try OwnedTable.load(name, known: known, context)
         let table = try data ?? create(name, log, context)
         data = table
@@ -153,7 +153,9 @@ final class TopicTables {
             try adopt(table, request: request.id, context)
         }
         try table.claim()
-        if table !== known || table.offsets != offsets { reset() }
+        // A turn or a successor assumes the rows that the table had. After a rollback, committing
+        // its offsets would hide that rows are missing.
+        if table !== known || table.offsets != offsets || table.lineage != lineage { reset() }
         return table
     }
 
@@ -174,10 +176,10 @@ final class TopicTables {
     /// Takes over the table and its error table if another cluster has written them.
     private func adopt(_ table: OwnedTable, request: Int64, _ context: WriterContext) throws {
         try table.claim(fromAnyCluster: true)
-        guard var offsets = table.offsets, offsets.clusterID != context.environment.clusterID,
-            request > offsets.state.requestID
+        guard let owner = table.offsets?.clusterID, owner != context.environment.clusterID,
+            var offsets = table.heldOffsets, request > offsets.state.requestID
         else { return }
-        let result = "The table has been taken over from the cluster \(offsets.clusterID)."
+        let result = "The table has been taken over from the cluster \(owner)."
         let errors = try OwnedTable.load(ErrorTable.name(context.settings), known: nil, context)
         try errors?.claim(fromAnyCluster: true)
         if let errors, var own = errors.offsets {
@@ -185,6 +187,7 @@ final class TopicTables {
             try errors.commit(errors.pending([], offsets: own))
         }
         offsets.clusterID = context.environment.clusterID
+        offsets.state.stopReason = table.unknownRollback ?? offsets.state.stopReason
         offsets.state.requestID = request
         offsets.state.requestResult = result
         try table.commit(table.pending([], offsets: offsets))

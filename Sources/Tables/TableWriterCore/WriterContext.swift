@@ -33,7 +33,7 @@ struct WriterContext {
 
     /// Returns a table's stored state, or the first one of a table that has none.
     func state(of table: OwnedTable) -> TableState {
-        var state = table.offsets?.state ?? TableState()
+        var state = table.heldOffsets?.state ?? TableState()
         let metadata = table.table.metadata
         if table.offsets?.origin == nil {
             state.firstOwnID = metadata.firstColumnAfterCreation

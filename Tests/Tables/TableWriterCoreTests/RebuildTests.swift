@@ -163,6 +163,21 @@ import Testing
             ])
     }
 
+    @Test func anAbandonedCopyDoesNotHideARollback() throws {
+        let lake = Lake("cdc")
+        let shell = try Shell(lake)
+        copy(lake, 1)
+        _ = try watch(lake, shell)
+        let earlier = try #require(try lake.table().metadata.currentSnapshot?.id)
+        row(lake, 2, op: "c")
+        mark(lake, "copy")
+        row(lake, 3)
+        _ = try watch(lake, shell)
+        try lake.update(.setRef("main", SnapshotRef(snapshotID: earlier)))
+        mark(lake, "columns")
+        #expect(try watch(lake, shell).last == ["0@1 id=1", "0@3 id=2"])
+    }
+
     @Test func blindSpotsAreKeptApartFromOtherCaveats() throws {
         let names = ["", ".columns"] + Array(repeating: ".caveat", count: 6) + [".blindspot"]
         let headers = names.map {
