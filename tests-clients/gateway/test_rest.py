@@ -425,7 +425,9 @@ def test_no_server_error_is_found(gateway, new_topic, tmp_path):
         [schemathesis, "run", f"http://127.0.0.1:{gateway.port}/openapi.json", "--checks",
          "not_a_server_error", "--phases", "examples,fuzzing", "--seed", "1",
          "--max-examples", os.environ.get("EXAMPLES", "2"), "--workers", "4", "--request-timeout", "20",
-         "--exclude-path-regex", "/events$", "--max-failures", "20"],
+         "--exclude-path-regex", "/events$", "--max-failures", "20",
+         # Any text is a valid name, so the generator discards most of its attempts at an invalid path.
+         "--suppress-health-check", "filter_too_much"],
         cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stdout[-6000:] + gateway.tail()[-3000:]
 
