@@ -18,6 +18,8 @@ from test_quorum import Quorum
 pytestmark = pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
 
 SLOW_START = 240  # seconds, for a JVM beside other work
+# The latest release whose feature levels a node of either kind supports, even with an empty disk.
+COMMON_RELEASE = "4.3"
 ARRANGEMENTS = {
     "martlet joins": dict(roles=["controller", "broker", "broker", "broker"], apache=(1, 2)),
     "apache joins": dict(roles=["controller", "broker", "broker", "broker"], apache=(3, 4)),
@@ -42,7 +44,7 @@ def new_cluster(request, tmp_path):
 
 @pytest.fixture(params=ARRANGEMENTS.values(), ids=ARRANGEMENTS.keys())
 def cluster(new_cluster, request):
-    cluster = new_cluster(**request.param)
+    cluster = new_cluster(release=COMMON_RELEASE, **request.param)
     cluster.start(SLOW_START)
     return cluster
 
@@ -102,7 +104,7 @@ def test_transactions_and_groups_across_brokers(cluster):
 @pytest.mark.parametrize("apache", [(1,), (2, 3)], ids=["apache begins", "martlet begins"])
 def test_a_quorum_grows_over_both(new_cluster, apache):
     """From one voter to three, whose active controller is killed each in turn, to two."""
-    cluster = new_cluster(dynamic=True, apache=apache)
+    cluster = new_cluster(dynamic=True, apache=apache, release=COMMON_RELEASE)
     cluster.start(SLOW_START)
     quorum = Quorum(cluster)
     for number in (2, 3):
@@ -124,7 +126,7 @@ def test_a_quorum_grows_over_both(new_cluster, apache):
 def test_a_new_node_begins_from_a_snapshot(new_cluster, apache):
     """The log before the snapshot is gone by the time that the new node asks for it."""
     cluster = new_cluster(
-        1, apache=apache, default_replication_factor=1, min_insync_replicas=1,
+        1, apache=apache, release=COMMON_RELEASE, default_replication_factor=1, min_insync_replicas=1,
         offsets_topic_replication_factor=1, metadata_log_max_record_bytes_between_snapshots=4096,
         metadata_log_segment_ms=1000, metadata_max_retention_ms=1000)
     cluster.start(SLOW_START)
@@ -142,6 +144,28 @@ def test_a_new_node_begins_from_a_snapshot(new_cluster, apache):
     produce(cluster, "last", [b"three"])
     assert values(cluster, "topic-0") == [b"one", b"two"]
     assert values(cluster, "last", 4) == [b"three"]
+
+
+@pytest.mark.parametrize("controller", [Apache, Martlet])
+def test_an_empty_node_joins_a_cluster_with_kafkas_latest_levels(tmp_path, controller):
+    """The steps of "Feature levels of Kafka 4.4" in running-a-cluster.md."""
+    cluster = Cluster(tmp_path / "cluster", 1, apache=(1,), default_replication_factor=1, min_insync_replicas=1)
+    try:
+        cluster.start(SLOW_START)
+        create(cluster, "before", replicas=1)
+        produce(cluster, "before", [b"one"])
+        if controller is Martlet:
+            cluster.node(1).stop(60)
+            cluster.node(1).software = Martlet()
+            start_again(cluster, cluster.node(1))
+        test_cluster.martlet(cluster, "features", "downgrade", "--feature", "share.version=1")
+        cluster.add(seconds=60, unstable_feature_versions_enable="true")
+        create(cluster, "after", partitions=2, replicas=2)
+        produce(cluster, "after", [b"two"])
+        assert values(cluster, "before") == [b"one"]
+        assert values(cluster, "after", 2) == [b"two"]
+    finally:
+        cluster.close()
 
 
 @pytest.mark.parametrize("from_here, to", [(Apache, Martlet), (Martlet, Apache)])

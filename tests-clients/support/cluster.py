@@ -124,6 +124,8 @@ class Node(Server):
         if self.cluster.dynamic and not flags:
             flags = ["--no-initial-controllers"]
         command = [*self.software.storage_tool(), "format", "--cluster-id", self.cluster.id]
+        if self.cluster.release:
+            command += ["--release-version", self.cluster.release]
         subprocess.run(
             [*command, "--config", self.config, *flags, *self.format_flags()],
             check=True, capture_output=True, text=True)
@@ -171,7 +173,8 @@ class Node(Server):
 class Cluster:
     """Nodes with a static quorum, or one of changing voters that begins with node 1 (`dynamic`):
     `size` combined ones unless `roles` has `process.roles` of each; `proxied` ones can be cut off;
-    those whose numbers `apache` has are Apache Kafka's; `gray` ones have `faults`."""
+    those whose numbers `apache` has are Apache Kafka's; `gray` ones have `faults`. A `release` is
+    formatted instead of each software's latest."""
 
     node_type = Node
     # The security settings that librdkafka and the Java programs need.
@@ -182,9 +185,9 @@ class Cluster:
 
     def __init__(
             self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), gray=False,
-            cluster_id=CLUSTER_ID, **settings):
+            cluster_id=CLUSTER_ID, release=None, **settings):
         self.dynamic, self.gray, self.id = dynamic, gray, cluster_id
-        self.apache = apache
+        self.apache, self.release = apache, release
         self.quorum_key = f"controller.quorum.{'bootstrap.servers' if dynamic else 'voters'}"
         self.roles = roles or ["broker,controller"] * size
         self.folder, self.proxied = folder, proxied
