@@ -9,7 +9,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, Resourc
 
 import readers
 import test_cluster
-from cluster import KAFKA_HOME, Apache, Cluster, Martlet
+from cluster import COMMON_RELEASE, KAFKA_HOME, Apache, Cluster, Martlet
 from martlet_server import wait_for
 from secured_cluster import SecuredCluster
 from test_cluster import Failures, create, produce, values
@@ -18,8 +18,6 @@ from test_quorum import Quorum
 pytestmark = pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
 
 SLOW_START = 240  # seconds, for a JVM beside other work
-# The latest release whose feature levels a node of either kind supports, even with an empty disk.
-COMMON_RELEASE = "4.3"
 ARRANGEMENTS = {
     "martlet joins": dict(roles=["controller", "broker", "broker", "broker"], apache=(1, 2)),
     "apache joins": dict(roles=["controller", "broker", "broker", "broker"], apache=(3, 4)),
@@ -44,7 +42,7 @@ def new_cluster(request, tmp_path):
 
 @pytest.fixture(params=ARRANGEMENTS.values(), ids=ARRANGEMENTS.keys())
 def cluster(new_cluster, request):
-    cluster = new_cluster(release=COMMON_RELEASE, **request.param)
+    cluster = new_cluster(**request.param)
     cluster.start(SLOW_START)
     return cluster
 
@@ -104,7 +102,7 @@ def test_transactions_and_groups_across_brokers(cluster):
 @pytest.mark.parametrize("apache", [(1,), (2, 3)], ids=["apache begins", "martlet begins"])
 def test_a_quorum_grows_over_both(new_cluster, apache):
     """From one voter to three, whose active controller is killed each in turn, to two."""
-    cluster = new_cluster(dynamic=True, apache=apache, release=COMMON_RELEASE)
+    cluster = new_cluster(dynamic=True, apache=apache)
     cluster.start(SLOW_START)
     quorum = Quorum(cluster)
     for number in (2, 3):

@@ -15,6 +15,8 @@ from gray_faults import GrayFaults
 from martlet_server import BINARY, Server, free_port, wait_for
 
 CLUSTER_ID = "bWFydGxldC1jbHVzdGVyMQ"
+# The latest release whose feature levels a node of either kind supports, even with an empty disk.
+COMMON_RELEASE = "4.3"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
 # Faults heal within a test's patience; a session is still far longer than a pause of the machine.
 DEFAULTS = {
@@ -174,7 +176,7 @@ class Cluster:
     """Nodes with a static quorum, or one of changing voters that begins with node 1 (`dynamic`):
     `size` combined ones unless `roles` has `process.roles` of each; `proxied` ones can be cut off;
     those whose numbers `apache` has are Apache Kafka's; `gray` ones have `faults`. A `release` is
-    formatted instead of each software's latest."""
+    formatted instead of each software's latest; with both kinds of node, `COMMON_RELEASE`."""
 
     node_type = Node
     # The security settings that librdkafka and the Java programs need.
@@ -187,9 +189,11 @@ class Cluster:
             self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), gray=False,
             cluster_id=CLUSTER_ID, release=None, **settings):
         self.dynamic, self.gray, self.id = dynamic, gray, cluster_id
-        self.apache, self.release = apache, release
+        self.apache = apache
         self.quorum_key = f"controller.quorum.{'bootstrap.servers' if dynamic else 'voters'}"
         self.roles = roles or ["broker,controller"] * size
+        is_mixed = apache and any(number not in apache for number in range(1, len(self.roles) + 1))
+        self.release = release or (COMMON_RELEASE if is_mixed else None)
         self.folder, self.proxied = folder, proxied
         self.settings = {key.replace("_", "."): value for key, value in settings.items()}
         folder.mkdir(parents=True, exist_ok=True)
