@@ -145,7 +145,8 @@ final class TopicTables {
         let settings = context.settings
         let name = TableIdentifier(namespace: settings.namespace, name: settings.name)
         let known = data
-        let (offsets, lineage) = (known?.offsets, known?.lineage)
+        let offsets = known?.offsets
+        let lineage = known?.lineage
         data = try OwnedTable.load(name, known: known, context)
         let table = try data ?? create(name, log, context)
         data = table
