@@ -144,26 +144,24 @@ def test_a_new_node_begins_from_a_snapshot(new_cluster, apache):
     assert values(cluster, "last", 4) == [b"three"]
 
 
+@pytest.mark.parametrize("new_cluster", [Cluster], ids=["plaintext"], indirect=True)
 @pytest.mark.parametrize("controller", [Apache, Martlet])
-def test_an_empty_node_joins_a_cluster_with_kafkas_latest_levels(tmp_path, controller):
+def test_an_empty_node_joins_a_cluster_with_kafkas_latest_levels(new_cluster, controller):
     """The steps of "Feature levels of Kafka 4.4" in running-a-cluster.md."""
-    cluster = Cluster(tmp_path / "cluster", 1, apache=(1,), default_replication_factor=1, min_insync_replicas=1)
-    try:
-        cluster.start(SLOW_START)
-        create(cluster, "before", replicas=1)
-        produce(cluster, "before", [b"one"])
-        if controller is Martlet:
-            cluster.node(1).stop(60)
-            cluster.node(1).software = Martlet()
-            start_again(cluster, cluster.node(1))
-        test_cluster.martlet(cluster, "features", "downgrade", "--feature", "share.version=1")
-        cluster.add(seconds=60, unstable_feature_versions_enable="true")
-        create(cluster, "after", partitions=2, replicas=2)
-        produce(cluster, "after", [b"two"])
-        assert values(cluster, "before") == [b"one"]
-        assert values(cluster, "after", 2) == [b"two"]
-    finally:
-        cluster.close()
+    cluster = new_cluster(1, apache=(1,), default_replication_factor=1, min_insync_replicas=1)
+    cluster.start(SLOW_START)
+    create(cluster, "before", replicas=1)
+    produce(cluster, "before", [b"one"])
+    if controller is Martlet:
+        cluster.node(1).stop(60)
+        cluster.node(1).software = Martlet()
+        start_again(cluster, cluster.node(1))
+    test_cluster.martlet(cluster, "features", "downgrade", "--feature", "share.version=1")
+    cluster.add(seconds=60, unstable_feature_versions_enable="true")
+    create(cluster, "after", partitions=2, replicas=2)
+    produce(cluster, "after", [b"two"])
+    assert values(cluster, "before") == [b"one"]
+    assert values(cluster, "after", 2) == [b"two"]
 
 
 @pytest.mark.parametrize("from_here, to", [(Apache, Martlet), (Martlet, Apache)])
