@@ -259,7 +259,8 @@ final class BrokerLifecycle {
                     ". This node does not support a level that `martlet features describe` shows. "
                         + "Upgrade it or, for a metadata.version above "
                         + "\(MetadataVersion.latestProduction), set "
-                        + "unstable.feature.versions.enable=true"
+                        + "unstable.feature.versions.enable=true. Kafka 4.4's share.version also "
+                        + "needs `martlet features downgrade --feature share.version=1`"
                 default: channel.lastFailureText
                 }
             return failures.failNode("could not register the broker: \(error.name)\(remedy)")
