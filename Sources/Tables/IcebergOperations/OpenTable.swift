@@ -84,6 +84,12 @@ package final class OpenTable {
         loaded = try catalog.commit(commit, to: identifier)
     }
 
+    /// Reads a file of the metadata log. Returns nil if it is gone, damaged, or of a format version
+    /// that the table has left.
+    package func earlierMetadata(_ location: String) throws -> TableMetadata? {
+        try unlessMissing { try files.read(location) }.flatMap { try? TableMetadata(parsing: $0) }
+    }
+
     /// Deletes new files that no commit has named, so that retries do not fill the warehouse.
     package func discard(_ unused: [DataFile]) {
         do {

@@ -164,6 +164,7 @@ package enum Remedy {
     package static func rebuild(_ topic: String) -> String { command("rebuild", topic) }
     package static func replay(_ topic: String) -> String { command("replay", topic) }
     package static func resume(_ topic: String) -> String { command("resume", topic) }
+    static func verify(_ topic: String) -> String { command("verify", topic) }
 
     private static func command(_ action: String, _ topic: String) -> String {
         "`martlet tables \(action) --topic \(topic)`"

@@ -32,10 +32,11 @@ final class OwnedTable {
     /// The offsets on which the next commit builds; `nil` for a table without an owner.
     private(set) var offsets: TableOffsets?
     /// How the current snapshot relates to `offsets`.
-    private(set) var lineage = TableOffsets.Lineage.intact
+    private(set) var lineage = Lineage.intact
 
     private let context: WriterContext
     private var offsetsText: String?
+    private var search: LineageSearch
     private var maintenance: TableMaintenance?
     private var mayBeStale = false
 
@@ -43,6 +44,7 @@ final class OwnedTable {
         table = OpenTable(
             loaded, named: name, in: context.catalog, environment: context.environment)
         self.context = context
+        search = LineageSearch(key: context.offsetsKey)
     }
 
     deinit { maintenance?.abandon() }
@@ -89,14 +91,17 @@ final class OwnedTable {
     /// - Parameter fromAnyCluster: whether an operator has chosen to continue another cluster's
     ///   table.
     /// - Throws: `WriterFailure` if the table is not this topic's.
-    func claim(fromAnyCluster: Bool = false) throws(WriterFailure) {
+    func claim(fromAnyCluster: Bool = false) throws {
         func foreign(_ reason: String) -> WriterFailure {
             WriterFailure(.stop, "The table \(table.identifier) \(reason). \(Self.otherTable)")
         }
         if let owner = otherOwner { throw foreign("belongs to the topic \(owner)") }
-        offsetsText = table.metadata.properties[context.offsetsKey]
-        offsets = offsetsText.flatMap { TableOffsets($0) }
-        lineage = offsets?.lineage(in: table.metadata, key: context.offsetsKey) ?? .intact
+        let text = table.metadata.properties[context.offsetsKey]
+        let stored = text.flatMap { TableOffsets($0) }
+        // First, because a failed read must not leave new offsets with an earlier lineage.
+        lineage = try search.lineage(of: table, to: stored)
+        offsetsText = text
+        offsets = stored
         guard let offsets else {
             if offsetsText != nil {
                 throw foreign("has an invalid or newer format in \(context.offsetsKey)")
@@ -115,12 +120,12 @@ final class OwnedTable {
     }
 
     /// Checks that the known metadata still allows the next commit.
-    func verify() throws(WriterFailure) {
+    func verify() throws {
         let metadata = table.metadata
         let reason: String
         if metadata.properties[context.offsetsKey] != offsetsText || otherOwner != nil {
             reason = "Another writer has changed the offsets of"
-        } else if let offsets, offsets.lineage(in: metadata, key: context.offsetsKey) != lineage {
+        } else if try search.lineage(of: table, to: offsets) != lineage {
             reason = "Another engine has changed the current snapshot of"
         } else if let keys, keys.snapshotID != metadata.currentSnapshot?.id {
             reason = "The key index does not reflect the current snapshot of"

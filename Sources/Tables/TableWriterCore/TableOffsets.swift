@@ -1,4 +1,3 @@
-import Iceberg
 import KafkaText
 import KafkaWire
 
@@ -18,14 +17,6 @@ package struct TableOffsets: Equatable, Sendable {
     struct Origin: Equatable {
         let id: Int64
         let sequenceNumber: Int64
-    }
-
-    /// How the table's current snapshot relates to the offsets.
-    enum Lineage: Equatable {
-        /// It has the rows up to the offsets.
-        case intact
-        /// It does not descend from their snapshot. It has the rows up to these, if they are known.
-        case rolledBack(TableOffsets?)
     }
 
     var clusterID: String
@@ -53,32 +44,6 @@ package struct TableOffsets: Equatable, Sendable {
             "partitions": origin.map { _ in .array(rows) },
             "state": state == TableState() ? nil : state.json,
         ]).description
-    }
-
-    /// Returns how the current snapshot relates to these offsets, which are the property `key`.
-    ///
-    /// Snapshots of other engines and of maintenance have no offsets, and ours may have expired.
-    func lineage(in table: TableMetadata, key: String) -> Lineage {
-        guard let origin else { return .intact }
-        var next = table.currentSnapshot
-        while let snapshot = next {
-            if snapshot.id == origin.id { return .intact }
-            if let text = snapshot.summary[key] { return .rolledBack(TableOffsets(text)) }
-            guard let parent = snapshot.parentID else {
-                // Some catalogs clear the reference to a parent that has expired.
-                let isOrphan = table.snapshot(id: origin.id) == nil
-                return isOrphan && snapshot.sequenceNumber > origin.sequenceNumber
-                    ? .intact : .rolledBack(nil)
-            }
-            if parent == origin.id { return .intact }
-            next = table.snapshot(id: parent)
-            guard let next, next.sequenceNumber < snapshot.sequenceNumber else {
-                // An expired parent that is not ours must have had a number after ours.
-                return snapshot.sequenceNumber - 1 > origin.sequenceNumber
-                    ? .intact : .rolledBack(nil)
-            }
-        }
-        return .rolledBack(nil)
     }
 }
 

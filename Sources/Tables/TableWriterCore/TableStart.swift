@@ -31,7 +31,7 @@ struct TableStart {
         var gaps: [String] = []
         if let reason = owned.unknownRollback {
             gaps.append("\(reason) Setting its current snapshot to \(origin.id) also repairs that.")
-        } else if owned.lineage != .intact {
+        } else if case .rolledBack = owned.lineage {
             notices.append("The table \(name) was rolled back. Reading the later records again.")
         }
         stored =

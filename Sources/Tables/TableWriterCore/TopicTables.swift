@@ -27,6 +27,8 @@ final class TopicTables {
     private(set) var refusal: (id: Int64, reason: String)?
     /// The lines for the log.
     var notices: [String] = []
+    /// A warning for the log, which the writer takes.
+    var warning: String?
 
     private var turn: (turn: Turn, positions: [LogPosition])?
     /// The request for which the first `RebuildAudit` has found no loss.
@@ -157,6 +159,11 @@ final class TopicTables {
         // A turn or a successor assumes the rows that the table had. After a rollback, committing
         // its offsets would hide that rows are missing.
         if table !== known || table.offsets != offsets || table.lineage != lineage { reset() }
+        if table.lineage == .unproven, lineage != .unproven {
+            warning =
+                "The history of the table \(name) since its last offsets has expired, so a "
+                + "rollback cannot be ruled out. Continuing; run \(Remedy.verify(context.topic))."
+        }
         return table
     }
 
@@ -180,7 +187,9 @@ final class TopicTables {
         guard let owner = table.offsets?.clusterID, owner != context.environment.clusterID,
             var offsets = table.heldOffsets, request > offsets.state.requestID
         else { return }
-        let result = "The table has been taken over from the cluster \(owner)."
+        let result =
+            "The table has been taken over from the cluster \(owner)"
+            + (table.unknownRollback.map { ", but stays stopped. \($0)" } ?? ".")
         let errors = try OwnedTable.load(ErrorTable.name(context.settings), known: nil, context)
         try errors?.claim(fromAnyCluster: true)
         if let errors, var own = errors.offsets {

@@ -60,8 +60,8 @@ package struct WriterStatus: Equatable, Sendable {
 /// A line for the log.
 package struct WriterNotice: Equatable, Sendable {
     package let text: String
-    /// Whether it describes a session's first bad record.
-    package var isBadRecord = false
+    /// Whether the table may lack records, such as a session's first bad one.
+    package var isWarning = false
 }
 
 /// An error, classified by what the writer does next.

@@ -1,4 +1,5 @@
 import Iceberg
+import IcebergOperations
 import KafkaConfig
 import TableTestSupport
 import TableWriterCore
@@ -11,6 +12,136 @@ import Testing
         try shell.expectComplete()
         let id = try #require(try lake.table().metadata.currentSnapshot?.id)
         return .setRef("main", SnapshotRef(snapshotID: id))
+    }
+
+    /// Adds snapshots of another engine, each of which expires all earlier ones.
+    private func commitAndExpire(_ lake: Lake, times: Int) throws {
+        for _ in 0..<times {
+            let table = try lake.table()
+            let old = table.metadata.snapshots.map(\.id)
+            try table.commit(PendingSnapshot(table, adding: []).prepare())
+            try lake.update(.removeSnapshots(old))
+        }
+    }
+
+    private func earlierMetadataFiles(_ lake: Lake) throws -> [String] {
+        try lake.table().metadata.metadataLog.map(\.file)
+    }
+
+    private func doubts(_ shell: Shell) -> Int {
+        shell.writer.takeNotices().count {
+            $0.isWarning && $0.text.contains("tables verify --topic t")
+        }
+    }
+
+    /// Returns a writer whose table has lost its last two records, and all snapshots that show it.
+    private func afterExpiredRollback(_ lake: Lake, commits: Int = 2) throws -> Shell {
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        let rollback = try checkpoint(lake, shell)
+        lake.produce(2..<4)
+        try shell.expectComplete()
+        try lake.update(rollback)
+        try commitAndExpire(lake, times: commits)
+        return shell
+    }
+
+    @Test(arguments: ["append", "upsert"], 1...3)
+    func expiryDoesNotHideIt(mode: String, commits: Int) throws {
+        let lake = Lake(mode)
+        let shell = try afterExpiredRollback(lake, commits: commits)
+        lake.produce(4..<5)
+        shell.run(6)
+        try shell.expectComplete()
+        #expect(doubts(shell) == 0)
+    }
+
+    @Test func expiryDoesNotHideItFromTheNextWriter() throws {
+        let lake = Lake()
+        _ = try afterExpiredRollback(lake)
+        try Shell(lake).expectComplete()
+    }
+
+    /// pyiceberg's catalogs remove the reference to a parent that expires.
+    @Test(arguments: [true, false]) func aClearedParentIsLookedUp(isRolledBack: Bool) throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        let rollback = try checkpoint(lake, shell)
+        lake.produce(2..<4)
+        try shell.expectComplete()
+        if isRolledBack { try lake.update(rollback) }
+        try commitAndExpire(lake, times: 2)
+        let loaded = try lake.table().loaded
+        let text = String(decoding: loaded.metadata.bytes, as: UTF8.self)
+            .replacing(/"parent-snapshot-id":\d+,/, with: "")
+        let metadata = try TableMetadata(parsing: Array(text.utf8))
+        try #require(metadata.snapshots.map(\.parentID) == [nil])
+        lake.catalog.tables[Lake.name] = LoadedTable(
+            metadata: metadata, metadataLocation: loaded.metadataLocation, files: loaded.files)
+        lake.produce(4..<5)
+        shell.run(6)
+        try shell.expectComplete()
+        #expect(doubts(shell) == 0)
+    }
+
+    @Test func expiryDoesNotHideAReplacement() throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        try Shell(lake).expectComplete()
+        try lake.update(.removeRef("main"))
+        try commitAndExpire(lake, times: 2)
+        try Shell(lake).expectStopped("rolled back or replaced")
+    }
+
+    @Test func aFailedReadOfTheHistoryIsRepeated() throws {
+        let lake = Lake()
+        _ = try afterExpiredRollback(lake)
+        let files = try earlierMetadataFiles(lake)
+        lake.catalog.files.before = { _, location throws(TableFileError) in
+            if files.contains(location) { throw TableFileError(.failed, "The store is down.") }
+        }
+        let shell = try Shell(lake)
+        lake.produce(4..<5)
+        shell.run(6)
+        #expect(try lake.rows().count == 2)
+        lake.catalog.files.before = { _, _ in }
+        shell.run(6)
+        try shell.expectComplete()
+    }
+
+    /// Stopping would also stop every table whose catalog keeps no earlier metadata.
+    @Test(arguments: [nil, Array("{".utf8)]) func aLostHistoryIsReported(file: [UInt8]?) throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        try shell.expectComplete()
+        try commitAndExpire(lake, times: 2)
+        for location in try earlierMetadataFiles(lake) {
+            lake.catalog.files.contents[location] = file
+        }
+        lake.produce(2..<4)
+        shell.run(6)
+        try shell.expectComplete()
+        #expect(doubts(shell) == 1)
+    }
+
+    @Test func anIdleWriterFollowsTheSnapshotsWithoutTheHistory() throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        try shell.expectComplete()
+        for _ in 0..<4 {
+            try commitAndExpire(lake, times: 1)
+            for location in try earlierMetadataFiles(lake) {
+                lake.catalog.files.contents[location] = nil
+            }
+            lake.catalog.now += 10 * 60_000
+            shell.run()
+        }
+        lake.produce(2..<4)
+        try shell.expectComplete()
+        #expect(doubts(shell) == 0)
     }
 
     /// Each argument is the number of polls that precede the rollback.
@@ -55,6 +186,7 @@ import Testing
         try restored.request(.resume)
         if !keepsSnapshot {
             restored.expectStopped("rolled back or replaced", "martlet tables rebuild")
+            #expect(restored.status.request?.result.contains("but stays stopped") == true)
             try restored.request(.rebuild(allowsDataLoss: false))
             restored.run(20)
         }

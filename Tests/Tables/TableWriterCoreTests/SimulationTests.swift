@@ -47,8 +47,6 @@ private final class Simulation {
     /// The last `martlet.table.request`.
     private var request = "1:replay"
     private var actions = 0
-    /// The offsets property at the last rollback. The writer's next commit changes it.
-    private var offsetsAtRollback: String?
     /// The offsets and the files of each snapshot that has been read back.
     private var checked: [Int64: (offsets: [Int64], files: [String])] = [:]
     private var manifests: [String: [DataFile]] = [:], contents: [String: [String]] = [:]
@@ -200,9 +198,7 @@ private final class Simulation {
         let table = try lake.table()
         let metadata = table.metadata
         let history = metadata.currentSnapshot.map { metadata.ancestors(of: $0.id) } ?? []
-        let stored = metadata.properties["martlet.offsets.t"]
-        // Expiry directly after a rollback may remove the evidence; that stops the table.
-        guard !history.isEmpty, stored != offsetsAtRollback else { return }
+        guard !history.isEmpty else { return }
         switch metadata.properties["martlet.snapshots.max"] == nil ? 0 : draw(16) {
         case 0..<3:
             try lake.update(
@@ -219,7 +215,6 @@ private final class Simulation {
         case 13..<15:
             guard let old = history.dropFirst().first(where: { $0.offsets != nil }) else { return }
             try lake.update(.setRef("main", SnapshotRef(snapshotID: old.id)))
-            offsetsAtRollback = stored
         default: catalog.tables[Lake.name] = nil
         }
     }

@@ -1,0 +1,73 @@
+import Iceberg
+import IcebergOperations
+
+/// How a table's current snapshot relates to its offsets.
+enum Lineage: Equatable {
+    /// It has the rows up to the offsets.
+    case intact
+    /// It may descend from their snapshot, but the metadata that would show that is gone.
+    case unproven
+    /// It does not descend from their snapshot. It has the rows up to these, if they are known.
+    case rolledBack(TableOffsets?)
+}
+
+/// Finds a table's lineage by following the parents of its current snapshot.
+///
+/// Snapshots of other engines and of maintenance have no offsets, and any ancestor may have
+/// expired. Expired ones are looked up in the table's earlier metadata files.
+struct LineageSearch {
+    /// The table property of the offsets.
+    private let key: String
+    /// The last result. It also holds for that snapshot's descendants without offsets.
+    private var last: (origin: TableOffsets.Origin, snapshotID: Int64, lineage: Lineage)?
+
+    init(key: String) { self.key = key }
+
+    /// Returns how the current snapshot relates to `offsets`.
+    mutating func lineage(of table: OpenTable, to offsets: TableOffsets?) throws -> Lineage {
+        guard let origin = offsets?.origin else { return .intact }
+        guard let current = table.metadata.currentSnapshot else { return .rolledBack(nil) }
+        let lineage = try search(from: current, for: origin, in: table)
+        last = (origin, current.id, lineage)
+        return lineage
+    }
+
+    private func search(
+        from current: IcebergSnapshot, for origin: TableOffsets.Origin, in table: OpenTable
+    ) throws -> Lineage {
+        var known: [Int64: Lineage] = [origin.id: .intact]
+        if let last, last.origin == origin { known[last.snapshotID] = last.lineage }
+        var snapshot = current
+        var version = table.metadata
+        var earlierFiles = version.metadataLog.map(\.file)
+        // Whether `snapshot` has existed beside the origin.
+        var hasMetOrigin = false
+        while true {
+            if let lineage = known[snapshot.id] { return lineage }
+            if let text = snapshot.summary[key] { return .rolledBack(TableOffsets(text)) }
+            // Some catalogs clear the reference to a parent when it expires.
+            if let stored = version.snapshot(id: snapshot.id) {
+                snapshot = stored
+                hasMetOrigin = hasMetOrigin || version.snapshot(id: origin.id) != nil
+            }
+            if let lineage = snapshot.parentID.flatMap({ known[$0] }) { return lineage }
+            if let parent = snapshot.parentID.flatMap({ version.snapshot(id: $0) }),
+                parent.sequenceNumber < snapshot.sequenceNumber
+            {
+                snapshot = parent
+                hasMetOrigin = false
+                continue
+            }
+            guard snapshot.sequenceNumber <= version.lastSequenceNumber,
+                let file = earlierFiles.popLast(), let earlier = try table.earlierMetadata(file)
+            else { break }
+            version = earlier
+        }
+        // An expired parent that is not the origin must have had a number after the origin's.
+        let mayDescend =
+            snapshot.parentID == nil
+            ? !hasMetOrigin && snapshot.sequenceNumber > origin.sequenceNumber
+            : snapshot.sequenceNumber - 1 > origin.sequenceNumber
+        return mayDescend ? .unproven : .rolledBack(nil)
+    }
+}
