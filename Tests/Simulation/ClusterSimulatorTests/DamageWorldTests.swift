@@ -17,7 +17,7 @@ import Testing
 
     #if DEBUG || PLANTED_BUGS
         @Test(arguments: [
-            (PlantedBug.skippedDamage, DamageKind.zeroedBlock), (.deletedCommitted, .missingLast),
+            (PlantedBug.skippedDamage, DamageKind.zeroedBlock), (.deletedCommitted, .olderImage),
             (.inferredStart, .missingOldest), (.trustedClock, .clockJump),
         ])
         func findsPlantedBug(bug: PlantedBug, kind: DamageKind) throws {
