@@ -4,6 +4,7 @@ MINUTES ?= 3
 # ThreadSanitizer needs Swift's shared libraries, exported symbols, and the functions of scripts/tsan/support.c.
 TSAN := .build/tsan
 TSAN_LINK := -Xlinker $(CURDIR)/$(TSAN)/support.a -Xlinker --wrap=mt_limit_memory \
+    -Xlinker --wrap=swift_continuation_await \
     -Xlinker '--wrap=$$s15Synchronization12_MutexHandleV9_lockSlowyys6UInt32VF' \
     -Xlinker '--wrap=$$s15Synchronization12_MutexHandleV11_unlockSlowyyF'
 TSAN_BUILD := MARTLET_BUILD=tsan MARTLET_TEST_TARGETS=MartletClient \

@@ -9,6 +9,7 @@ import Synchronization
 final class State: @unchecked Sendable {
     let count = Mutex(0)
     let isPublished = Atomic(false)
+    let isResumed = Atomic(false)
     var published = 0
     var unprotected = 0
 
@@ -34,6 +35,17 @@ while !state.isPublished.load(ordering: .acquiring) {}
 precondition(state.published == 1)
 state.contend()
 pthread_join(thread, nil)
+
+// The continuation is resumed before the task suspends. The relaxed flag orders no other access.
+await withUnsafeContinuation { continuation in
+    DispatchQueue.global().async {
+        state.published = 2
+        continuation.resume()
+        state.isResumed.store(true, ordering: .relaxed)
+    }
+    while !state.isResumed.load(ordering: .relaxed) {}
+}
+precondition(state.published == 2)
 
 let (stream, sink) = AsyncStream.makeStream(of: [Int].self)
 await withTaskGroup(of: Void.self) { group in

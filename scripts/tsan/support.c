@@ -25,6 +25,41 @@ METHOD void annotated_unlock(SELF void *mutex) {
     real_unlock(mutex);
 }
 
+// A task whose continuation is resumed before it suspends continues at once. The runtime announces
+// the resumption to the sanitizer, but on this path omits the task's side of it.
+#define ASYNC __attribute__((swiftasynccall))
+#define CONTEXT __attribute__((swift_async_context))
+
+struct continuation;
+typedef ASYNC void resumption(CONTEXT struct continuation *context);
+
+// The start of the runtime's ContinuationAsyncContext. Only that path still reads `resume`.
+struct continuation {
+    void *parent;
+    resumption *resume;
+    uintptr_t flags;
+};
+
+// With this flag, the task may continue on another thread.
+enum { SWITCHES_EXECUTOR = 1 << 1 };
+
+METHOD void *swift_task_getCurrent(void);
+ASYNC void __real_swift_continuation_await(struct continuation *context);
+static _Thread_local resumption *original_resume;
+
+static ASYNC void annotated_resume(CONTEXT struct continuation *context) {
+    __tsan_acquire(swift_task_getCurrent());
+    return original_resume(context);
+}
+
+ASYNC void __wrap_swift_continuation_await(struct continuation *context) {
+    if (!(context->flags & SWITCHES_EXECUTOR)) {
+        original_resume = context->resume;
+        context->resume = annotated_resume;
+    }
+    return __real_swift_continuation_await(context);
+}
+
 // The sanitizer's terabytes of shadow memory count towards RLIMIT_DATA, so a gateway or a Connect
 // worker that set its limit could not map any more memory.
 int __wrap_mt_limit_memory(uint64_t bytes, uint64_t threads) { return 0; }
