@@ -43,10 +43,16 @@ private func fuzzJournal(_ bytes: RawSpan) {
     for journal in [bytes.toArray(), JournalFrame.encoded(fileID: 1, bytes.toArray())] {
         let disk = disk([Journal.fileName: journal])
         require((try? disk.createDirectory("/d/t-0")) != nil, "a directory cannot be created")
-        let result = try? JournalReplay.run(in: "/d", among: ["/d"], disk)
+        var hasFailed = false
+        do {
+            // There is no result if the file points to a journal that has been removed.
+            let result = try JournalReplay.run(in: "/d", among: ["/d"], disk)
+            require(result?.bytes ?? 0 == 0, "a log without a manifest was written to")
+        } catch {
+            hasFailed = true
+        }
         let isKept = (try? disk.status("/d/\(Journal.fileName)")) != nil
-        require(isKept == (result == nil), "a journal must be kept exactly if its replay fails")
-        require(result?.bytes ?? 0 == 0, "a log without a manifest was written to")
+        require(isKept == hasFailed, "a journal must be kept exactly if its replay fails")
     }
 }
 
