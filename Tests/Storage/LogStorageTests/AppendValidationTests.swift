@@ -168,6 +168,18 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         #expect(log.logEndOffset == Offset(Int64(most)))
     }
 
+    /// A wrong checkpoint or file name can put a log there. A further batch would be unreadable.
+    @Test func appendsEndAtTheLargestBaseOffset() throws {
+        let log = try log()
+        let largest = Offset(.max) - Int64(Int32.max) - 2
+        try log.truncateFullyAndStart(at: largest)
+        try log.append(try data())
+        #expect(try refusal { try log.append(try data()) } == .unknownServerError)
+        #expect(try log.batches().count == 1 && log.logEndOffset == largest + 1)
+        try log.truncateFullyAndStart(at: Offset(.max))
+        #expect(try refusal { try log.append(try data()) } == .unknownServerError)
+    }
+
     /// Otherwise a coordinator that could not write would fail permanently, and a follower would
     /// never catch up after the topic's segment size was reduced.
     @Test func replicatedDataMayExceedSegmentSize() throws {

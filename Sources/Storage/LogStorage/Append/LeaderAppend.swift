@@ -97,6 +97,13 @@ extension PartitionLog {
                 + "topic (martlet.remote.source.topic). Produce to that cluster instead")
     }
 
+    private var exhaustedError: AppendError {
+        .kafka(
+            .unknownServerError,
+            "\(topicPartition) has no offsets left after \(logEndOffset). Check the names of its "
+                + "segments and log-start-offset-checkpoint, or create the topic again")
+    }
+
     private func appendInPlace(
         _ batches: inout MutableRawSpan, _ leaderEpoch: LeaderEpoch, _ now: Int64,
         _ rules: AppendRules
@@ -138,6 +145,10 @@ extension PartitionLog {
         _ now: Int64, _ rules: AppendRules, _ staged: inout StagedAppend
     ) throws(AppendError) -> Int {
         let config = rules.config
+        // A batch header cannot have a larger base offset, because its last offset could overflow.
+        guard staged.nextOffset < Offset(.max) - LogSegment.maxOffsetSpan - 1 else {
+            throw exhaustedError
+        }
         var header = try BatchCheck.header(batches.bytes, at: position)
         if rules.origin != .client {
             try BatchCheck.check(header, batches.bytes, at: position, rules.origin, config)
