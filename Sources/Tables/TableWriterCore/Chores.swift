@@ -138,7 +138,7 @@ final class Successor {
     init(of original: OwnedTable, _ context: WriterContext) throws {
         self.original = original
         staged = try StagedTable(
-            replacing: original.table, without: [context.offsetsKey, OwnedTable.acceptKey])
+            replacing: original.table, without: [context.offsetsKey] + OwnedTable.stopKeys)
         var context = context
         context.catalog = staged
         owned = OwnedTable(staged.loaded, named: original.table.identifier, context)

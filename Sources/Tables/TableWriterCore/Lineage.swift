@@ -16,6 +16,9 @@ enum Lineage: Equatable {
 /// Snapshots of other engines and of maintenance have no offsets, and any ancestor may have
 /// expired. Expired ones are looked up in the table's earlier metadata files.
 struct LineageSearch {
+    /// The member of a summary with which Iceberg names the original of a cherry-pick.
+    private static let cherryPickKey = "source-snapshot-id"
+
     /// The table property of the offsets.
     private let key: String
     /// The last result. It also holds for that snapshot's descendants without offsets.
@@ -27,7 +30,11 @@ struct LineageSearch {
     mutating func lineage(of table: OpenTable, to offsets: TableOffsets?) throws -> Lineage {
         guard let origin = offsets?.origin else { return .intact }
         guard let current = table.metadata.currentSnapshot else { return .rolledBack(nil) }
-        let lineage = try search(from: current, for: origin, in: table)
+        var lineage = try search(from: current, for: origin, in: table)
+        if lineage == .unproven, table.metadata.properties[OwnedTable.rollbackKey] == "\(origin.id)"
+        {
+            lineage = .rolledBack(nil)
+        }
         last = (origin, current.id, lineage)
         return lineage
     }
@@ -42,15 +49,23 @@ struct LineageSearch {
         var earlierFiles = version.metadataLog.map(\.file)
         // Whether `snapshot` has existed beside the origin.
         var hasMetOrigin = false
+        var hasCherryPick = false
+        // A cherry-pick may have returned some of the later rows, which must not be appended twice.
+        func result(_ lineage: Lineage) -> Lineage {
+            guard hasCherryPick, case .rolledBack(let held?) = lineage, held.mode == "append"
+            else { return lineage }
+            return .rolledBack(nil)
+        }
         while true {
-            if let lineage = known[snapshot.id] { return lineage }
-            if let text = snapshot.summary[key] { return .rolledBack(TableOffsets(text)) }
+            if let lineage = known[snapshot.id] { return result(lineage) }
+            if let text = snapshot.summary[key] { return result(.rolledBack(TableOffsets(text))) }
+            if snapshot.summary[Self.cherryPickKey] != nil { hasCherryPick = true }
             // Some catalogs clear the reference to a parent when it expires.
             if let stored = version.snapshot(id: snapshot.id) {
                 snapshot = stored
                 hasMetOrigin = hasMetOrigin || version.snapshot(id: origin.id) != nil
             }
-            if let lineage = snapshot.parentID.flatMap({ known[$0] }) { return lineage }
+            if let lineage = snapshot.parentID.flatMap({ known[$0] }) { return result(lineage) }
             if let parent = snapshot.parentID.flatMap({ version.snapshot(id: $0) }),
                 parent.sequenceNumber < snapshot.sequenceNumber
             {

@@ -13,6 +13,11 @@ final class OwnedTable {
     /// The property with which an operator accepts a gap. Its value is the snapshot ID in the
     /// offsets, so it has no effect after the next commit.
     static let acceptKey = "martlet.accept.gap"
+    /// The property that keeps the proof of a rollback, which may expire while the table is
+    /// stopped. It has the same value.
+    static let rollbackKey = "martlet.rolled.back"
+    /// The properties that a commit of offsets removes.
+    static let stopKeys = [acceptKey, rollbackKey]
     /// The remedy for a table that the topic cannot use.
     static let otherTable = "Set another martlet.table.name, or drop the table."
     private static let maintenanceKey = "martlet.maintenance"
@@ -153,6 +158,23 @@ final class OwnedTable {
             + "below its offsets, and no snapshot shows which."
     }
 
+    /// The advice to undo a rollback, if the snapshot of the offsets still exists.
+    var rollbackRemedy: String? {
+        guard case .rolledBack = lineage, let id = offsets?.origin?.id,
+            table.metadata.snapshot(id: id) != nil
+        else { return nil }
+        return "Setting its current snapshot to \(id) also repairs that."
+    }
+
+    /// Sets `rollbackKey` if the table was rolled back.
+    func recordRollback() throws(CatalogError) {
+        guard case .rolledBack = lineage, let id = offsets?.origin?.id,
+            table.metadata.properties[Self.rollbackKey] != "\(id)"
+        else { return }
+        try table.commit(
+            TableCommit(requirements: [], updates: [.setProperties([Self.rollbackKey: "\(id)"])]))
+    }
+
     /// The time of the last commit of offsets, in ms since 1970.
     var lastCommitMs: Int64? {
         offsets?.origin.flatMap {
@@ -287,9 +309,8 @@ final class OwnedTable {
         for (path, size) in needed { _ = try table.loaded.files.read(path, range: size - 1..<size) }
         commit.updates.append(
             .setProperties([context.offsetsKey: offsets.text]))
-        if table.metadata.properties[Self.acceptKey] != nil {
-            commit.updates.append(.removeProperties([Self.acceptKey]))
-        }
+        let obsolete = Self.stopKeys.filter { table.metadata.properties[$0] != nil }
+        if !obsolete.isEmpty { commit.updates.append(.removeProperties(obsolete)) }
         return commit
     }
 }

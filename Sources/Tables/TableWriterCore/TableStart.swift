@@ -29,17 +29,19 @@ struct TableStart {
         }
         let name = owned.table.identifier
         var gaps: [String] = []
-        if let reason = owned.unknownRollback {
-            gaps.append("\(reason) Setting its current snapshot to \(origin.id) also repairs that.")
-        } else if case .rolledBack = owned.lineage {
-            notices.append("The table \(name) was rolled back. Reading the later records again.")
-        }
         stored =
             offsets.topicID == extent.topicID ? extent.extend(offsets.positions) : extent.starts
         let gap = try LogGap(
             topic: context.topic, id: offsets.topicID, positions: offsets.positions, extent: extent,
             log: log)
         positions = gap?.resume ?? stored
+        if let reason = owned.unknownRollback {
+            gaps.append(reason)
+        } else if case .rolledBack = owned.lineage {
+            notices.append("The table \(name) was rolled back. Reading the later records again.")
+            if gap != nil { gaps.append("The table \(name) was rolled back, and lacks records.") }
+        }
+        if !gaps.isEmpty, let remedy = owned.rollbackRemedy { gaps.append(remedy) }
         if let gap { gaps.append(gap.description) }
         if gap?.hasDiverged == true || offsets.topicID != extent.topicID {
             state.hasEarlierRows = true

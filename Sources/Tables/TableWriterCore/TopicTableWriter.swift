@@ -128,7 +128,6 @@ package final class TopicTableWriter {
             fail(WriterFailure(error))
         }
         for line in exchange(&tables.notices, with: []) { note(line) }
-        if let line = tables.warning.take() { note(line, isWarning: true) }
     }
 
     /// The time on the environment's `uptime` at which `step` has work. It may be in the past.
@@ -411,7 +410,7 @@ package final class TopicTableWriter {
         guard let extent, let counts = try ingestion.commit(in: extent) else { return }
         if let text = ingestion.firstBadRecord, !session.hasReportedBadRecord {
             session.hasReportedBadRecord = true
-            notices.append(WriterNotice(text: text, isWarning: true))
+            notices.append(WriterNotice(text: text, isBadRecord: true))
         }
         report.commits += 1
         report.records += counts.records
@@ -478,8 +477,7 @@ package final class TopicTableWriter {
         tables.dropKeys(onlyDirty: !isPreparing)
     }
 
-    private func note(_ line: String, isWarning: Bool = false) {
-        guard notices.count < Self.maxNotices else { return }
-        notices.append(WriterNotice(text: line, isWarning: isWarning))
+    private func note(_ line: String) {
+        if notices.count < Self.maxNotices { notices.append(WriterNotice(text: line)) }
     }
 }

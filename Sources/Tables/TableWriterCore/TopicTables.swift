@@ -27,8 +27,8 @@ final class TopicTables {
     private(set) var refusal: (id: Int64, reason: String)?
     /// The lines for the log.
     var notices: [String] = []
-    /// A warning for the log, which the writer takes.
-    var warning: String?
+    /// See `WriterStatus.doubt`.
+    private var doubt: String?
 
     private var turn: (turn: Turn, positions: [LogPosition])?
     /// The request for which the first `RebuildAudit` has found no loss.
@@ -96,6 +96,7 @@ final class TopicTables {
         }
         guard let data else { return }
         status.lastCommitMs = data.lastCommitMs
+        status.doubt = doubt
         status.maintenanceError = data.maintenanceProblem ?? errorTable?.maintenanceProblem
         guard let offsets = data.offsets, offsets.origin != nil else { return }
         let state = offsets.state
@@ -159,8 +160,9 @@ final class TopicTables {
         // A turn or a successor assumes the rows that the table had. After a rollback, committing
         // its offsets would hide that rows are missing.
         if table !== known || table.offsets != offsets || table.lineage != lineage { reset() }
-        if table.lineage == .unproven, lineage != .unproven {
-            warning =
+        if table !== known { doubt = nil }
+        if table.lineage == .unproven {
+            doubt =
                 "The history of the table \(name) since its last offsets has expired, so a "
                 + "rollback cannot be ruled out. Continuing; run \(Remedy.verify(context.topic))."
         }
@@ -332,6 +334,7 @@ final class TopicTables {
         }
         rebuild = nil
         turn = nil
+        doubt = nil
         notices.append(
             complete.requestID == nil
                 ? "The connector's copy has replaced the rows." : "The table has been rebuilt.")
@@ -347,6 +350,7 @@ final class TopicTables {
         let start = try TableStart(table, extent: extent, log: log, resumption: resumption, context)
         if rebuild == nil { opened?.stored = start.stored }
         if let failure = start.failure {
+            try table.recordRollback()
             throw failure
         }
         var state = start.state

@@ -24,6 +24,8 @@ package struct WriterStatus: Equatable, Sendable {
     package var error: String?
     /// Why maintenance is failing. Commits continue.
     package var maintenanceError: String?
+    /// Why the table may lack rows, although it continues.
+    package var doubt: String?
     /// The table's offsets, by partition; the log start before the first commit.
     package var committed: [LogPosition] = []
     /// The number of offsets after `committed`, as of the last query of the log.
@@ -60,8 +62,8 @@ package struct WriterStatus: Equatable, Sendable {
 /// A line for the log.
 package struct WriterNotice: Equatable, Sendable {
     package let text: String
-    /// Whether the table may lack records, such as a session's first bad one.
-    package var isWarning = false
+    /// Whether it describes a session's first bad record.
+    package var isBadRecord = false
 }
 
 /// An error, classified by what the writer does next.

@@ -54,7 +54,8 @@ struct TableProgress {
             case .retrying: .failing
             case .stopped: .stopped
             }
-        return set(state, error: writer.error ?? readError ?? writer.maintenanceError, now: now)
+        let warning = writer.maintenanceError ?? writer.doubt
+        return set(state, error: writer.error ?? readError ?? warning, now: now)
     }
 
     /// Sets the state and the current error. Returns the error if it is new.

@@ -208,7 +208,7 @@ final class TableRun {
         // An error is logged with the table's state.
         for notice in writer.takeNotices() where notice.text != writer.status.error {
             context.log.log(
-                level: notice.isWarning ? .warning : .info,
+                level: notice.isBadRecord ? .warning : .info,
                 "table \(writer.status.table): \(notice.text)")
         }
     }

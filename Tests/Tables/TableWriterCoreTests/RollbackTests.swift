@@ -28,9 +28,9 @@ import Testing
         try lake.table().metadata.metadataLog.map(\.file)
     }
 
-    private func doubts(_ shell: Shell) -> Int {
-        shell.writer.takeNotices().count {
-            $0.isWarning && $0.text.contains("tables verify --topic t")
+    private func forgetHistory(_ lake: Lake, leaving file: [UInt8]? = nil) throws {
+        for location in try earlierMetadataFiles(lake) {
+            lake.catalog.files.contents[location] = file
         }
     }
 
@@ -53,7 +53,7 @@ import Testing
         lake.produce(4..<5)
         shell.run(6)
         try shell.expectComplete()
-        #expect(doubts(shell) == 0)
+        #expect(shell.status.doubt == nil)
     }
 
     @Test func expiryDoesNotHideItFromTheNextWriter() throws {
@@ -82,7 +82,7 @@ import Testing
         lake.produce(4..<5)
         shell.run(6)
         try shell.expectComplete()
-        #expect(doubts(shell) == 0)
+        #expect(shell.status.doubt == nil)
     }
 
     @Test func expiryDoesNotHideAReplacement() throws {
@@ -117,13 +117,72 @@ import Testing
         let shell = try Shell(lake)
         try shell.expectComplete()
         try commitAndExpire(lake, times: 2)
-        for location in try earlierMetadataFiles(lake) {
-            lake.catalog.files.contents[location] = file
-        }
+        try forgetHistory(lake, leaving: file)
         lake.produce(2..<4)
         shell.run(6)
         try shell.expectComplete()
-        #expect(doubts(shell) == 1)
+        #expect(shell.status.doubt?.contains("martlet tables verify --topic t") == true)
+        try shell.request(.rebuild(allowsDataLoss: false))
+        shell.run(20)
+        #expect(shell.status.doubt == nil)
+    }
+
+    @Test func aStopOutlivesItsProof() throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        try Shell(lake).expectComplete()
+        try lake.update(.removeRef("main"))
+        try Shell(lake).expectStopped("rolled back or replaced", "Setting its current snapshot")
+        try commitAndExpire(lake, times: 3)
+        try forgetHistory(lake)
+        let shell = try Shell(lake)
+        shell.expectStopped("rolled back or replaced")
+        #expect(!shell.error.contains("Setting its current snapshot"))
+        try shell.request(.rebuild(allowsDataLoss: false))
+        shell.run(20)
+        try shell.expectComplete()
+        #expect(try lake.table().metadata.properties["martlet.rolled.back"] == nil)
+    }
+
+    @Test func aCherryPickIsNotAppendedTwice() throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        let rollback = try checkpoint(lake, shell)
+        lake.produce(2..<4)
+        let picked = try checkpoint(lake, shell)
+        let source = try #require(try lake.table().metadata.currentSnapshot?.id)
+        try lake.update(rollback)
+        let table = try lake.table()
+        var commit = try PendingSnapshot(table, adding: []).prepare()
+        commit.updates = commit.updates.map {
+            guard case .addSnapshot(var snapshot) = $0 else { return $0 }
+            snapshot.summary["source-snapshot-id"] = "\(source)"
+            return .addSnapshot(snapshot)
+        }
+        try table.commit(commit)
+        shell.run(6)
+        shell.expectStopped("rolled back or replaced", "current snapshot to \(source)")
+        try lake.update(picked)
+        shell.run(20)
+        try shell.expectComplete()
+    }
+
+    @Test func aRollbackPastDeletedRecordsCanBeUndone() throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        let rollback = try checkpoint(lake, shell)
+        lake.produce(2..<4)
+        let undo = try checkpoint(lake, shell)
+        let rows = try lake.rows()
+        lake.starts[0] = 4
+        try lake.update(rollback)
+        shell.run(6)
+        shell.expectStopped("was rolled back", "Setting its current snapshot")
+        try lake.update(undo)
+        shell.run(20)
+        #expect(try lake.rows() == rows && shell.status.state == .running)
     }
 
     @Test func anIdleWriterFollowsTheSnapshotsWithoutTheHistory() throws {
@@ -133,15 +192,13 @@ import Testing
         try shell.expectComplete()
         for _ in 0..<4 {
             try commitAndExpire(lake, times: 1)
-            for location in try earlierMetadataFiles(lake) {
-                lake.catalog.files.contents[location] = nil
-            }
+            try forgetHistory(lake)
             lake.catalog.now += 10 * 60_000
             shell.run()
         }
         lake.produce(2..<4)
         try shell.expectComplete()
-        #expect(doubts(shell) == 0)
+        #expect(shell.status.doubt == nil)
     }
 
     /// Each argument is the number of polls that precede the rollback.
