@@ -45,7 +45,7 @@ private func fuzzJournal(_ bytes: RawSpan) {
         require((try? disk.createDirectory("/d/t-0")) != nil, "a directory cannot be created")
         var hasFailed = false
         do {
-            // There is no result if the file points to a journal that has been removed.
+            // The result is nil if the file points to a journal that has been removed.
             let result = try JournalReplay.run(in: "/d", among: ["/d"], disk)
             require(result?.bytes ?? 0 == 0, "a log without a manifest was written to")
         } catch {
