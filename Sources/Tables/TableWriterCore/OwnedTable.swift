@@ -158,18 +158,23 @@ final class OwnedTable {
             + "below its offsets, and no snapshot shows which."
     }
 
+    /// The snapshot of the offsets, if the table was rolled back from it.
+    private var abandonedSnapshotID: Int64? {
+        guard case .rolledBack = lineage else { return nil }
+        return offsets?.origin?.id
+    }
+
     /// The advice to undo a rollback, if the snapshot of the offsets still exists.
     var rollbackRemedy: String? {
-        guard case .rolledBack = lineage, let id = offsets?.origin?.id,
-            table.metadata.snapshot(id: id) != nil
-        else { return nil }
+        guard let id = abandonedSnapshotID, table.metadata.snapshot(id: id) != nil else {
+            return nil
+        }
         return "Setting its current snapshot to \(id) also repairs that."
     }
 
     /// Sets `rollbackKey` if the table was rolled back.
     func recordRollback() throws(CatalogError) {
-        guard case .rolledBack = lineage, let id = offsets?.origin?.id,
-            table.metadata.properties[Self.rollbackKey] != "\(id)"
+        guard let id = abandonedSnapshotID, table.metadata.properties[Self.rollbackKey] != "\(id)"
         else { return }
         try table.commit(
             TableCommit(requirements: [], updates: [.setProperties([Self.rollbackKey: "\(id)"])]))
