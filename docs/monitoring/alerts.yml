@@ -485,6 +485,16 @@ groups:
             check the speed of the warehouse and the catalog, and the load of the broker that writes the table.
           condition: table-lag
           manual: docs/guides/tables.md#check-a-table
+      - alert: KafkaTableInDoubt
+        expr: max by (job, table) (martlet_table_doubt) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The rows of table {{ $labels.table }} need a verification"
+          description: >-
+            Effect: queries may miss records, or return them twice. Remedy: run martlet tables verify. Then
+            rebuild the table, or remove its property martlet.doubt.
+          condition: table-doubt
+          manual: docs/reference/tables.md#rows-in-doubt
   - name: martlet-connect
     rules:
       - alert: KafkaConnectWorkerDown

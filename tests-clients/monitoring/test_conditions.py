@@ -213,6 +213,32 @@ def test_a_table_stops_and_then_drops_records(new_lake, new_watch):
     watch.clears()
 
 
+def test_a_cherry_pick_duplicates_a_tables_rows(new_lake, new_watch):
+    settings = observable()
+    del settings["martlet.gateway.listener"]
+    lake = new_lake(settings)
+    GrayFaults(lake.node).empty_disk()
+    lake.start().create("orders")
+    lake.write("orders", [{"n": 1}])
+    lake.catch_up("orders")
+    watch = new_watch(lake.node)
+    table = lake.table("orders")
+    original = {"source-snapshot-id": str(table.current_snapshot().snapshot_id)}
+    table.append(table.scan().to_arrow(), snapshot_properties=original)
+    lake.write("orders", [{"n": 2}])
+    assert "cherry-pick" in watch.shows("table-doubt")["table-doubt"]["cause"]
+
+    os.kill(child(lake.node), signal.SIGKILL)
+    lake.write("orders", [{"n": 3}])
+    wait_for(lambda: lake.column("orders", "n") == [1, 1, 2, 3], "the next writer's row", TIMEOUT, 0.5)
+    watch.shows("table-doubt")
+    assert "Rows in doubt" in lake.tool("tables", "--describe", code=1)
+
+    lake.tool("tables", "rebuild", "--topic", "orders")
+    assert lake.column("orders", "n") == [1, 2, 3]
+    watch.clears()
+
+
 @pytest.fixture
 def new_worker(new_node, new_watch, tmp_path):
     """Returns a node's own Connect worker, and the watch of both."""

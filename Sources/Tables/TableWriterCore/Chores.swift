@@ -122,7 +122,7 @@ final class Widening: Chore {
         guard let offsets = owned.offsets else { preconditionFailure("the batch was committed") }
         let files = try writer.finish()
         try successor.owned.commit(successor.owned.pending(files, offsets: offsets))
-        try successor.publish(offsets)
+        try successor.publish(offsets, isRebuilt: false)
     }
 }
 
@@ -149,8 +149,11 @@ final class Successor {
     var isPublishing: Bool { pending != nil }
 
     /// Replaces the table. After an error of kind `wait`, call it again.
-    func publish(_ offsets: TableOffsets) throws {
-        let commit = pending ?? original.pending(publishing: staged, offsets: offsets)
+    ///
+    /// - Parameter isRebuilt: whether the rows come from their source, and not from the table.
+    func publish(_ offsets: TableOffsets, isRebuilt: Bool) throws {
+        let commit =
+            pending ?? original.pending(publishing: staged, offsets: offsets, isRebuilt: isRebuilt)
         pending = commit
         original.keys = nil
         try original.commit(commit)

@@ -5,10 +5,17 @@ import IcebergOperations
 enum Lineage: Equatable {
     /// It has the rows up to the offsets.
     case intact
-    /// It may descend from their snapshot, but the metadata that would show that is gone.
-    case unproven
+    /// It probably has them. The table continues, and reports the doubt.
+    case doubtful(Doubt)
     /// It does not descend from their snapshot. It has the rows up to these, if they are known.
     case rolledBack(TableOffsets?)
+
+    /// Why a table's rows may differ from its records.
+    enum Doubt: String {
+        case expiredHistory =
+            "The table's history has expired, so a rollback cannot be ruled out."
+        case cherryPick = "Another engine's cherry-pick may have added rows a second time."
+    }
 }
 
 /// Finds a table's lineage by following the parents of its current snapshot.
@@ -30,18 +37,24 @@ struct LineageSearch {
     mutating func lineage(of table: OpenTable, to offsets: TableOffsets?) throws -> Lineage {
         guard let origin = offsets?.origin else { return .intact }
         guard let current = table.metadata.currentSnapshot else { return .rolledBack(nil) }
-        var lineage = try search(from: current, for: origin, in: table)
-        if lineage == .unproven, table.metadata.properties[OwnedTable.rollbackKey] == "\(origin.id)"
-        {
-            lineage = .rolledBack(nil)
-        }
+        let (found, hasCherryPick) = try search(from: current, for: origin, in: table)
+        let hasStopped = table.metadata.properties[OwnedTable.rollbackKey] == "\(origin.id)"
+        let lineage: Lineage =
+            switch found {
+            case .doubtful(.expiredHistory) where hasStopped: .rolledBack(nil)
+            case .intact where hasCherryPick: .doubtful(.cherryPick)
+            // It may have returned some of the later rows, which must not be appended twice.
+            case .rolledBack(let held?) where hasCherryPick && held.mode == "append":
+                .rolledBack(nil)
+            default: found
+            }
         last = (origin, current.id, lineage)
         return lineage
     }
 
     private func search(
         from current: IcebergSnapshot, for origin: TableOffsets.Origin, in table: OpenTable
-    ) throws -> Lineage {
+    ) throws -> (Lineage, hasCherryPick: Bool) {
         var known: [Int64: Lineage] = [origin.id: .intact]
         if let last, last.origin == origin { known[last.snapshotID] = last.lineage }
         var snapshot = current
@@ -50,22 +63,20 @@ struct LineageSearch {
         // Whether `snapshot` has existed beside the origin.
         var hasMetOrigin = false
         var hasCherryPick = false
-        // A cherry-pick may have returned some of the later rows, which must not be appended twice.
-        func result(_ lineage: Lineage) -> Lineage {
-            guard hasCherryPick, case .rolledBack(let held?) = lineage, held.mode == "append"
-            else { return lineage }
-            return .rolledBack(nil)
-        }
         while true {
-            if let lineage = known[snapshot.id] { return result(lineage) }
-            if let text = snapshot.summary[key] { return result(.rolledBack(TableOffsets(text))) }
-            if snapshot.summary[Self.cherryPickKey] != nil { hasCherryPick = true }
+            if let lineage = known[snapshot.id] { return (lineage, hasCherryPick) }
+            if let text = snapshot.summary[key] {
+                return (.rolledBack(TableOffsets(text)), hasCherryPick)
+            }
+            if mayCopyOurRows(snapshot, in: table.metadata) { hasCherryPick = true }
             // Some catalogs clear the reference to a parent when it expires.
             if let stored = version.snapshot(id: snapshot.id) {
                 snapshot = stored
                 hasMetOrigin = hasMetOrigin || version.snapshot(id: origin.id) != nil
             }
-            if let lineage = snapshot.parentID.flatMap({ known[$0] }) { return result(lineage) }
+            if let lineage = snapshot.parentID.flatMap({ known[$0] }) {
+                return (lineage, hasCherryPick)
+            }
             if let parent = snapshot.parentID.flatMap({ version.snapshot(id: $0) }),
                 parent.sequenceNumber < snapshot.sequenceNumber
             {
@@ -83,6 +94,13 @@ struct LineageSearch {
             snapshot.parentID == nil
             ? !hasMetOrigin && snapshot.sequenceNumber > origin.sequenceNumber
             : snapshot.sequenceNumber - 1 > origin.sequenceNumber
-        return mayDescend ? .unproven : .rolledBack(nil)
+        return (mayDescend ? .doubtful(.expiredHistory) : .rolledBack(nil), hasCherryPick)
+    }
+
+    /// Returns whether a snapshot is a cherry-pick, unless its original is another engine's.
+    private func mayCopyOurRows(_ snapshot: IcebergSnapshot, in table: TableMetadata) -> Bool {
+        guard let text = snapshot.summary[Self.cherryPickKey] else { return false }
+        guard let original = Int64(text).flatMap({ table.snapshot(id: $0) }) else { return true }
+        return original.summary[key] != nil
     }
 }

@@ -18,6 +18,8 @@ final class OwnedTable {
     static let rollbackKey = "martlet.rolled.back"
     /// The properties that a commit of offsets removes.
     static let stopKeys = [acceptKey, rollbackKey]
+    /// The property that keeps a `Lineage.Doubt` until a rebuild or an operator removes it.
+    static let doubtKey = "martlet.doubt"
     /// The remedy for a table that the topic cannot use.
     static let otherTable = "Set another martlet.table.name, or drop the table."
     private static let maintenanceKey = "martlet.maintenance"
@@ -29,6 +31,8 @@ final class OwnedTable {
         fileprivate let snapshot: PendingSnapshot
         fileprivate let files: [DataFile]
         fileprivate let offsets: TableOffsets
+        /// Whether all rows have been read again from their source.
+        fileprivate var isRebuilt = false
     }
 
     let table: OpenTable
@@ -180,6 +184,14 @@ final class OwnedTable {
             TableCommit(requirements: [], updates: [.setProperties([Self.rollbackKey: "\(id)"])]))
     }
 
+    /// Why the rows may differ from the records, with the remedy.
+    var doubt: String? {
+        table.metadata.properties[Self.doubtKey].map {
+            "\($0) Run \(Remedy.verify(context.topic)). Then run \(Remedy.rebuild(context.topic)) "
+                + "or, to keep the rows, remove the table property \(Self.doubtKey)."
+        }
+    }
+
     /// The time of the last commit of offsets, in ms since 1970.
     var lastCommitMs: Int64? {
         offsets?.origin.flatMap {
@@ -201,9 +213,12 @@ final class OwnedTable {
     }
 
     /// Returns a commit that replaces the table with its successor, and sets `offsets`.
-    func pending(publishing successor: StagedTable, offsets: TableOffsets) -> Pending {
+    func pending(publishing successor: StagedTable, offsets: TableOffsets, isRebuilt: Bool)
+        -> Pending
+    {
         Pending(
-            snapshot: PendingSnapshot(table, publishing: successor), files: [], offsets: offsets)
+            snapshot: PendingSnapshot(table, publishing: successor), files: [], offsets: offsets,
+            isRebuilt: isRebuilt)
     }
 
     /// Commits. After an error of kind `wait`, call it again with the same value, which also finds
@@ -312,9 +327,13 @@ final class OwnedTable {
         }
         // If a mount was swapped meanwhile, the new files or the table's are in the other one.
         for (path, size) in needed { _ = try table.loaded.files.read(path, range: size - 1..<size) }
-        commit.updates.append(
-            .setProperties([context.offsetsKey: offsets.text]))
-        let obsolete = Self.stopKeys.filter { table.metadata.properties[$0] != nil }
+        var properties = [context.offsetsKey: offsets.text]
+        if case .doubtful(let doubt) = lineage, !pending.isRebuilt {
+            properties[Self.doubtKey] = doubt.rawValue
+        }
+        commit.updates.append(.setProperties(properties))
+        let obsolete = (Self.stopKeys + (pending.isRebuilt ? [Self.doubtKey] : []))
+            .filter { table.metadata.properties[$0] != nil }
         if !obsolete.isEmpty { commit.updates.append(.removeProperties(obsolete)) }
         return commit
     }

@@ -67,7 +67,7 @@ final class Rebuild {
         guard let offsets = successor.owned.offsets else {
             preconditionFailure("a successor has offsets from its start")
         }
-        try successor.publish(offsets)
+        try successor.publish(offsets, isRebuilt: true)
     }
 }
 

@@ -41,6 +41,7 @@ struct TableStart {
             notices.append("The table \(name) was rolled back. Reading the later records again.")
             if gap != nil { gaps.append("The table \(name) was rolled back, and lacks records.") }
         }
+        if case .doubtful(let doubt) = owned.lineage { notices.append(doubt.rawValue) }
         if !gaps.isEmpty, let remedy = owned.rollbackRemedy { gaps.append(remedy) }
         if let gap { gaps.append(gap.description) }
         if gap?.hasDiverged == true || offsets.topicID != extent.topicID {

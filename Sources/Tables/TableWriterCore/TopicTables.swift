@@ -27,8 +27,6 @@ final class TopicTables {
     private(set) var refusal: (id: Int64, reason: String)?
     /// The lines for the log.
     var notices: [String] = []
-    /// See `WriterStatus.doubt`.
-    private var doubt: String?
 
     private var turn: (turn: Turn, positions: [LogPosition])?
     /// The request for which the first `RebuildAudit` has found no loss.
@@ -96,7 +94,7 @@ final class TopicTables {
         }
         guard let data else { return }
         status.lastCommitMs = data.lastCommitMs
-        status.doubt = doubt
+        status.doubt = data.doubt
         status.maintenanceError = data.maintenanceProblem ?? errorTable?.maintenanceProblem
         guard let offsets = data.offsets, offsets.origin != nil else { return }
         let state = offsets.state
@@ -160,12 +158,6 @@ final class TopicTables {
         // A turn or a successor assumes the rows that the table had. After a rollback, committing
         // its offsets would hide that rows are missing.
         if table !== known || table.offsets != offsets || table.lineage != lineage { reset() }
-        if table !== known { doubt = nil }
-        if table.lineage == .unproven {
-            doubt =
-                "The history of the table \(name) since its last offsets has expired, so a "
-                + "rollback cannot be ruled out. Continuing; run \(Remedy.verify(context.topic))."
-        }
         return table
     }
 
@@ -334,7 +326,6 @@ final class TopicTables {
         }
         rebuild = nil
         turn = nil
-        doubt = nil
         notices.append(
             complete.requestID == nil
                 ? "The connector's copy has replaced the rows." : "The table has been rebuilt.")

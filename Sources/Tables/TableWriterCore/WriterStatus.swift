@@ -24,7 +24,7 @@ package struct WriterStatus: Equatable, Sendable {
     package var error: String?
     /// Why maintenance is failing. Commits continue.
     package var maintenanceError: String?
-    /// Why the table may lack rows, although it continues.
+    /// Why the rows may differ from the records, although the table continues.
     package var doubt: String?
     /// The table's offsets, by partition; the log start before the first commit.
     package var committed: [LogPosition] = []

@@ -65,6 +65,7 @@ struct GroupReports {
                 if isSame {
                     status.lastCommitMs = old?.lastCommitMs
                     status.badRecords = old?.badRecords ?? 0
+                    status.doubt = old?.doubt
                 }
                 for index in 0..<max(1, progress.ends.count) {
                     let id = TopicPartition(topic: topic, partition: Int32(index))
@@ -107,6 +108,6 @@ extension TableProgress {
         offsets != old.offsets || status.table != old.status.table
             || status.state != old.status.state || status.errors != old.status.errors
             || status.commits != old.status.commits || status.badRecords != old.status.badRecords
-            || status.request != old.status.request
+            || status.request != old.status.request || status.doubt != old.status.doubt
     }
 }

@@ -36,6 +36,7 @@ struct TableProgress {
         status.overflowField = writer.overflowField
         status.connector = writer.connector
         status.caveats = writer.caveats
+        status.doubt = writer.doubt
         if let request = writer.request, !request.isRefused, request.id != status.request?.id {
             // The error may name the repair that has just been made.
             status.lastError = nil
@@ -54,8 +55,7 @@ struct TableProgress {
             case .retrying: .failing
             case .stopped: .stopped
             }
-        let warning = writer.maintenanceError ?? writer.doubt
-        return set(state, error: writer.error ?? readError ?? warning, now: now)
+        return set(state, error: writer.error ?? readError ?? writer.maintenanceError, now: now)
     }
 
     /// Sets the state and the current error. Returns the error if it is new.

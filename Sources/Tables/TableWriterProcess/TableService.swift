@@ -121,13 +121,17 @@ package final class TableService: Sendable {
         if isNews || order == nil { changed.signal() }
     }
 
-    /// Logs a table's new error, and its first bad records.
+    /// Logs a table's new error or doubt, and its first bad records.
     private func log(_ status: TableStatus, after old: TableStatus, newError: String?) {
         if let newError {
             let event = status.state == .stopped ? "table-stopped" : "table-error"
             context.log.warning(
                 "table \(status.table) is \(status.state.rawValue): \(newError)",
                 metadata: ["event": .string(event)])
+        }
+        if let doubt = status.doubt, doubt != old.doubt {
+            context.log.warning(
+                "table \(status.table): \(doubt)", metadata: ["event": "table-doubt"])
         }
         guard status.badRecords > 0, old.badRecords == 0 else { return }
         context.log.warning(

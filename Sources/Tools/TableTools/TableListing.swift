@@ -26,10 +26,14 @@ enum TableListing {
             console.error(
                 "Tables that can differ from their databases: \(uncertain). See --describe.")
         }
+        let doubtful = tables.count { $0.status?.doubt != nil }
+        if isList, doubtful > 0, !options.has("--json") {
+            console.error("Tables whose rows are in doubt: \(doubtful). See --describe.")
+        }
         let hasIdleConnector = reportConnectors(of: tables, cluster, console)
         let healthy: [TableStatus.State] = [.starting, .running, .rebuilding]
-        return isList || !hasIdleConnector && tables.allSatisfy { healthy.contains($0.state) }
-            ? 0 : 1
+        let isWritten = !hasIdleConnector && tables.allSatisfy { healthy.contains($0.state) }
+        return isList || isWritten && doubtful == 0 ? 0 : 1
     }
 
     /// Names the tables' connectors that are not known to run. Returns whether one is idle or
@@ -83,7 +87,7 @@ enum TableListing {
             "Rows with overflow": status?.overflowField.map {
                 "\(status?.overflowRows ?? 0) written, most recently for the field \($0)"
             },
-            "Connector": status?.connector,
+            "Connector": status?.connector, "Rows in doubt": status?.doubt,
             "Last error": status?.lastError.map { "\(age(status?.lastErrorMs)): \($0)" },
         ]
         lines += facts.compactMap { name, value in value.map { "  \(name): \($0)" } }

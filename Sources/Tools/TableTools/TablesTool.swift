@@ -19,7 +19,7 @@ enum TablesTool: Tool {
             .flag(
                 "--describe",
                 help: "Show each table's last error and offsets. Exits with 1 if a table is "
-                    + "stopped, failing or silent, or its connector does not run."),
+                    + "stopped, failing, silent or in doubt, or its connector does not run."),
             .value("--topic", label: "topic", help: "The topic of the table."),
             .flag("--json", help: "Print the result of --list, --describe or verify as JSON."),
         ]

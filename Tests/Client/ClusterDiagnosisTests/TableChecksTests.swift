@@ -19,6 +19,7 @@ import Testing
             $0.tables = [table(.running, connector: "shop")]
             $0.connect.runs = [.init(url: "", connector: "other", state: "RUNNING")]
         },
+        DoctorChecksTests.Plant("table-doubt") { $0.tables = [table(.running, doubt: "expired")] },
         DoctorChecksTests.Plant("table-retention") {
             // In a group of consumers, this would also be a growing lag.
             let orders = TopicPartition(topic: "orders", partition: 0)
@@ -32,7 +33,7 @@ import Testing
 
     static func table(
         _ state: TableStatus.State, ageMs: Int64 = 0, of name: String = "kafka.orders",
-        bad: Int64 = 0, lagMs: Int64? = nil, connector: String? = nil
+        bad: Int64 = 0, lagMs: Int64? = nil, connector: String? = nil, doubt: String? = nil
     ) -> TableOverview {
         let now = DoctorChecksTests.healthy.now.time
         var status = TableStatus(table: name, node: 1)
@@ -40,6 +41,7 @@ import Testing
         status.reportedMs = now - ageMs
         status.badRecords = bad
         status.connector = connector
+        status.doubt = doubt
         status.behindSinceMs = lagMs.map { status.reportedMs - $0 }
         return .init(topic: "orders", table: "kafka.orders", mode: "cdc", status: status, now: now)
     }

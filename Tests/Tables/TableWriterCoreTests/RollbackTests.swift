@@ -24,6 +24,18 @@ import Testing
         }
     }
 
+    /// Adds a snapshot with the summary of a cherry-pick, but without its rows.
+    private func cherryPick(_ source: Int64, in lake: Lake) throws {
+        let table = try lake.table()
+        var commit = try PendingSnapshot(table, adding: []).prepare()
+        commit.updates = commit.updates.map {
+            guard case .addSnapshot(var snapshot) = $0 else { return $0 }
+            snapshot.summary["source-snapshot-id"] = "\(source)"
+            return .addSnapshot(snapshot)
+        }
+        try table.commit(commit)
+    }
+
     private func earlierMetadataFiles(_ lake: Lake) throws -> [String] {
         try lake.table().metadata.metadataLog.map(\.file)
     }
@@ -122,9 +134,42 @@ import Testing
         shell.run(6)
         try shell.expectComplete()
         #expect(shell.status.doubt?.contains("martlet tables verify --topic t") == true)
-        try shell.request(.rebuild(allowsDataLoss: false))
-        shell.run(20)
-        #expect(shell.status.doubt == nil)
+        let next = try Shell(lake)
+        lake.produce(["n": 1], widening: #""w":1"#)
+        try next.expectComplete()
+        lake.produce(["n": 2], widening: #""w":0.5"#)
+        next.run(6)
+        try next.expectComplete()
+        #expect(next.status.doubt == shell.status.doubt, "after a restart and a widening")
+        try next.request(.rebuild(allowsDataLoss: false))
+        next.run(20)
+        #expect(next.status.doubt == nil)
+    }
+
+    @Test(arguments: [true, false]) func aLateCherryPickIsReported(isOurs: Bool) throws {
+        let lake = Lake()
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        let rollback = try checkpoint(lake, shell)
+        lake.produce(2..<4)
+        try shell.expectComplete()
+        if !isOurs {
+            let table = try lake.table()
+            try table.commit(PendingSnapshot(table, adding: []).prepare())
+        }
+        let source = try #require(try lake.table().metadata.currentSnapshot?.id)
+        try lake.update(rollback)
+        try shell.expectComplete()
+        try cherryPick(source, in: lake)
+        shell.run(6)
+        try shell.expectComplete()
+        #expect(shell.status.doubt?.contains("cherry-pick") == (isOurs ? true : nil))
+        // The topic is idle, and the doubt must still not return.
+        try lake.update(.removeProperties(["martlet.doubt"]))
+        for writer in [shell, try Shell(lake)] {
+            try writer.expectComplete()
+            #expect(writer.status.doubt == nil)
+        }
     }
 
     @Test func aStopOutlivesItsProof() throws {
@@ -153,14 +198,7 @@ import Testing
         let picked = try checkpoint(lake, shell)
         let source = try #require(try lake.table().metadata.currentSnapshot?.id)
         try lake.update(rollback)
-        let table = try lake.table()
-        var commit = try PendingSnapshot(table, adding: []).prepare()
-        commit.updates = commit.updates.map {
-            guard case .addSnapshot(var snapshot) = $0 else { return $0 }
-            snapshot.summary["source-snapshot-id"] = "\(source)"
-            return .addSnapshot(snapshot)
-        }
-        try table.commit(commit)
+        try cherryPick(source, in: lake)
         shell.run(6)
         shell.expectStopped("rolled back or replaced", "current snapshot to \(source)")
         try lake.update(picked)

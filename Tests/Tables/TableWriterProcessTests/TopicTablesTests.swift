@@ -25,6 +25,14 @@ import Testing
         }
     }
 
+    @Test func readsAStoredDoubt() throws {
+        let file = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "Golden/status-with-doubt.json")
+        let text = try String(contentsOf: file, encoding: .utf8)
+        let status = try #require(TableStatus(json: text))
+        #expect(status.json == text && status.doubt == "The table's history has expired.")
+    }
+
     @Test(arguments: ["x", "\u{1}", "🐦"]) func aLongErrorLosesItsMiddle(_ unit: String) {
         var status = TableStatus(table: String(repeating: "t", count: 499), node: 1)
         status.note("cause " + String(repeating: unit, count: 5000) + " remedy", atMs: 1)

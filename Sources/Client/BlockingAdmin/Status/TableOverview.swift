@@ -77,6 +77,7 @@ package struct TableOverview: Sendable {
             "overflowRows": number(status?.overflowRows),
             "connector": .stringOrNull(status?.connector),
             "caveats": .array((status?.caveats ?? []).map { .string($0) }),
+            "doubt": .stringOrNull(status?.doubt),
             "partitions": withPartitions ? .array(rows) : nil,
         ])
     }

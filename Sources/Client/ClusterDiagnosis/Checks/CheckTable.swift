@@ -40,6 +40,7 @@ extension Check {
         Check("table-bad-records", needs: .groups) { $0.tablesWithBadRecords() },
         Check("table-lag", needs: .groups) { $0.laggingTables() },
         Check("table-connector", needs: .connect) { $0.tablesWithoutConnectors() },
+        Check("table-doubt", needs: .groups) { $0.doubtfulTables() },
         Check("table-retention", needs: .groups) { $0.tablesLosingRecords() },
         Check("worker-unreachable", needs: .connect) { $0.unreachableWorkers() },
         Check("worker-unhealthy", needs: .connect) { $0.unhealthyWorkers() },

@@ -45,6 +45,15 @@ extension ClusterSnapshot {
         }
     }
 
+    /// Returns a finding for each table whose rows may differ from its records.
+    func doubtfulTables() -> [Finding] {
+        tables.compactMap { table in
+            table.status?.doubt.map {
+                Finding(subject: "table \(table.table)", cause: $0, command: describing(table))
+            }
+        }
+    }
+
     /// Returns a finding for each running table whose next commit is overdue.
     func laggingTables() -> [Finding] {
         tables.compactMap { table in

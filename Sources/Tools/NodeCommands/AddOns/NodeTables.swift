@@ -137,9 +137,12 @@ final class NodeTables: TableObserver, ChildDialogue {
         }
         let name = MetricName("martlet_table_state")
         let badName = MetricName("martlet_table_bad_records_total")
+        let doubtName = MetricName("martlet_table_doubt")
+        let doubts = statuses.map { $0.doubt == nil ? 0 : 1 }
         return [MetricFamily(name, .gauge, "1 for the table's current state.", states, flags)]
             + Self.families(tables, statuses, intervalsMs: intervals)
             + [MetricFamily(badName, .counter, "Records in the error table.", opened, badRecords)]
+            + [MetricFamily(doubtName, .gauge, "1 if the rows are in doubt.", tables, doubts)]
     }
 
     private static func families(

@@ -83,6 +83,21 @@ extension Condition {
                 + "martlet.table.mode to none",
             manual: "guides/tables.md#copy-a-database", .advice),
         Condition(
+            "table-doubt", .warning,
+            "a table that another engine may have rolled back, or given rows twice",
+            effect: "queries may miss records, or return them twice",
+            remedy: "run martlet tables verify. Then rebuild the table, or remove its property "
+                + "martlet.doubt",
+            manual: "reference/tables.md#rows-in-doubt",
+            .fault(
+                events: ["table-doubt"], metric: "martlet_table_doubt",
+                alerts: [
+                    Alert(
+                        "KafkaTableInDoubt", in: .tables,
+                        "max by (job, table) (martlet_table_doubt) > 0",
+                        summary: "The rows of table {{ $labels.table }} need a verification")
+                ])),
+        Condition(
             "table-retention", .critical,
             "a table whose next records will soon be deleted by retention",
             effect: "the table will stop, because it cannot be complete",

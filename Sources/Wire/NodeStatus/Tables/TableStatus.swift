@@ -55,6 +55,8 @@ package struct TableStatus: Equatable, Sendable {
     /// The connector that copies a `cdc` table, and the ways in which the table can differ.
     package var connector: String?
     package var caveats: [String] = []
+    /// Why the rows may differ from the records, with the remedy.
+    package var doubt: String?
     /// The location of the built-in catalog's warehouse; nil for an external catalog.
     package var warehouse: String?
     /// The last request that has ended.
@@ -104,6 +106,7 @@ package struct TableStatus: Equatable, Sendable {
         overflowField = value["overflowField"]?.string
         connector = value["connector"]?.string
         caveats = value["caveats"]?.array?.compactMap(\.string) ?? []
+        doubt = value["doubt"]?.string
         warehouse = value["warehouse"]?.string
         request = number("requestId").map {
             Request(
@@ -145,7 +148,7 @@ package struct TableStatus: Equatable, Sendable {
             "overflowRows": overflowRows > 0 ? number(overflowRows) : nil,
             "overflowField": text(overflowField), "connector": text(connector),
             "caveats": caveats.isEmpty ? nil : .array(caveats.compactMap(text)),
-            "warehouse": text(warehouse), "requestId": number(request?.id),
+            "doubt": text(doubt), "warehouse": text(warehouse), "requestId": number(request?.id),
             "requestRefused": request.map { .boolean($0.isRefused) },
             "requestResult": text(request?.result),
         ])
