@@ -219,23 +219,32 @@ def test_a_cherry_pick_duplicates_a_tables_rows(new_lake, new_watch):
     lake = new_lake(settings)
     GrayFaults(lake.node).empty_disk()
     lake.start().create("orders")
-    lake.write("orders", [{"n": 1}])
-    lake.catch_up("orders")
     watch = new_watch(lake.node)
-    table = lake.table("orders")
-    original = {"source-snapshot-id": str(table.current_snapshot().snapshot_id)}
-    table.append(table.scan().to_arrow(), snapshot_properties=original)
-    lake.write("orders", [{"n": 2}])
+
+    def add(number, expected):
+        lake.write("orders", [{"n": number}])
+        lake.catch_up("orders")
+        wait_for(lambda: lake.column("orders", "n") == expected, f"the rows {expected}", TIMEOUT, 0.5)
+        return lake.table("orders")
+
+    first = add(1, [1]).current_snapshot()
+    second = add(2, [1, 2])
+    files = [task.file for task in second.scan(row_filter="n = 2").plan_files()]
+    original = {"source-snapshot-id": str(second.current_snapshot().snapshot_id)}
+    second.manage_snapshots().rollback_to_snapshot(first.snapshot_id).commit()
+    with add(3, [1, 2, 3]).transaction() as change, change.update_snapshot(original).fast_append() as picked:
+        for file in files:
+            picked.append_data_file(file)
+    add(4, [1, 2, 2, 3, 4])
     assert "cherry-pick" in watch.shows("table-doubt")["table-doubt"]["cause"]
 
     os.kill(child(lake.node), signal.SIGKILL)
-    lake.write("orders", [{"n": 3}])
-    wait_for(lambda: lake.column("orders", "n") == [1, 1, 2, 3], "the next writer's row", TIMEOUT, 0.5)
+    add(5, [1, 2, 2, 3, 4, 5])
     watch.shows("table-doubt")
     assert "Rows in doubt" in lake.tool("tables", "--describe", code=1)
 
     lake.tool("tables", "rebuild", "--topic", "orders")
-    assert lake.column("orders", "n") == [1, 2, 3]
+    assert lake.column("orders", "n") == [1, 2, 3, 4, 5]
     watch.clears()
 
 
