@@ -10,6 +10,15 @@ enum Lineage: Equatable {
     /// It does not descend from their snapshot. It has the rows up to these, if they are known.
     case rolledBack(TableOffsets?)
 
+    /// The doubt that the current snapshot raises.
+    var doubt: String? {
+        switch self {
+        case .intact: nil
+        case .doubtful(let doubt): doubt.rawValue
+        case .rolledBack(let held): held?.state.doubt
+        }
+    }
+
     /// Why a table's rows may differ from its records.
     enum Doubt: String {
         case expiredHistory =
@@ -37,17 +46,17 @@ struct LineageSearch {
     mutating func lineage(of table: OpenTable, to offsets: TableOffsets?) throws -> Lineage {
         guard let origin = offsets?.origin else { return .intact }
         guard let current = table.metadata.currentSnapshot else { return .rolledBack(nil) }
-        let (found, hasCherryPick) = try search(from: current, for: origin, in: table)
+        var (lineage, hasCherryPick) = try search(from: current, for: origin, in: table)
         let hasStopped = table.metadata.properties[OwnedTable.rollbackKey] == "\(origin.id)"
-        let lineage: Lineage =
-            switch found {
-            case .doubtful(.expiredHistory) where hasStopped: .rolledBack(nil)
-            case .intact where hasCherryPick: .doubtful(.cherryPick)
+        switch lineage {
+        case .doubtful(.expiredHistory) where hasStopped: lineage = .rolledBack(nil)
+        case .intact where hasCherryPick: lineage = .doubtful(.cherryPick)
+        case .rolledBack(var held?) where hasCherryPick:
+            held.state.doubt = Lineage.Doubt.cherryPick.rawValue
             // It may have returned some of the later rows, which must not be appended twice.
-            case .rolledBack(let held?) where hasCherryPick && held.mode == "append":
-                .rolledBack(nil)
-            default: found
-            }
+            lineage = .rolledBack(held.mode == "append" ? nil : held)
+        default: break
+        }
         last = (origin, current.id, lineage)
         return lineage
     }

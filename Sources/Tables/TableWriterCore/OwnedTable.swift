@@ -188,7 +188,7 @@ final class OwnedTable {
     var doubt: String? {
         table.metadata.properties[Self.doubtKey].map {
             "\($0) Run \(Remedy.verify(context.topic)). Then run \(Remedy.rebuild(context.topic)) "
-                + "or, to keep the rows, remove the table property \(Self.doubtKey)."
+                + "or, if the rows are right, remove the table property \(Self.doubtKey)."
         }
     }
 
@@ -314,6 +314,9 @@ final class OwnedTable {
     private func request(_ pending: Pending) throws -> TableCommit {
         var commit = try pending.snapshot.prepare()
         var offsets = pending.offsets
+        let raised = pending.isRebuilt ? nil : lineage.doubt
+        offsets.state.doubt =
+            pending.isRebuilt ? nil : raised ?? table.metadata.properties[Self.doubtKey]
         var needed = pending.files.map { ($0.path, $0.size) }
         if let parent = table.metadata.currentSnapshot { needed.append((parent.manifestList, 1)) }
         for index in commit.updates.indices {
@@ -328,9 +331,7 @@ final class OwnedTable {
         // If a mount was swapped meanwhile, the new files or the table's are in the other one.
         for (path, size) in needed { _ = try table.loaded.files.read(path, range: size - 1..<size) }
         var properties = [context.offsetsKey: offsets.text]
-        if case .doubtful(let doubt) = lineage, !pending.isRebuilt {
-            properties[Self.doubtKey] = doubt.rawValue
-        }
+        properties[Self.doubtKey] = raised
         commit.updates.append(.setProperties(properties))
         let obsolete = (Self.stopKeys + (pending.isRebuilt ? [Self.doubtKey] : []))
             .filter { table.metadata.properties[$0] != nil }

@@ -34,6 +34,8 @@ package struct TableState: Equatable, Sendable {
     var requestResult: String?
     /// The ID of the last request whose rebuild has been published. Its replay may still be due.
     var rebuiltID: Int64 = 0
+    /// The value of `OwnedTable.doubtKey` at the commit. A rollback to its snapshot restores it.
+    var doubt: String?
     package var capture = CaptureState()
 
     init() {}
@@ -56,6 +58,7 @@ package struct TableState: Equatable, Sendable {
         requestID = max(0, json["requestId"]?.int64 ?? 0)
         requestResult = json["requestResult"]?.string
         rebuiltID = max(0, json["rebuiltId"]?.int64 ?? 0)
+        doubt = json["doubt"]?.string
         capture = CaptureState(json: json["capture"] ?? .null)
     }
 
@@ -71,6 +74,7 @@ package struct TableState: Equatable, Sendable {
             "deletesFrom": .list(deletesFrom), "stopReason": stopReason.map { .string($0) },
             "resumedAt": .list(resumedAt), "requestId": .positive(requestID),
             "requestResult": requestResult.map { .string($0) }, "rebuiltId": .positive(rebuiltID),
+            "doubt": doubt.map { .string($0) },
             "capture": capture == CaptureState() ? nil : capture.json,
         ])
     }

@@ -237,6 +237,13 @@ import Testing
         #expect(try watch(lake, shell).last == [])
     }
 
+    @Test func aStoredDoubtLoads() throws {
+        let file = URL(filePath: #filePath).deletingLastPathComponent()
+        let text = try String(
+            contentsOf: file.appending(path: "Golden/offsets-with-doubt.json"), encoding: .utf8)
+        #expect(TableOffsets(text)?.text == text)
+    }
+
     @Test func theStateOfThisFormatLoads() throws {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
         let text = try String(

@@ -172,6 +172,27 @@ import Testing
         }
     }
 
+    /// An `upsert` table also continues after a rollback to the cherry-pick itself.
+    @Test(arguments: [("append", false), ("upsert", false), ("upsert", true)])
+    func undoingARebuildRestoresTheDoubt(mode: String, toCherryPick: Bool) throws {
+        let lake = Lake(mode)
+        lake.produce(0..<2)
+        let shell = try Shell(lake)
+        try shell.expectComplete()
+        try cherryPick(try #require(try lake.table().metadata.currentSnapshot?.id), in: lake)
+        let picked = try #require(try lake.table().metadata.currentSnapshot?.id)
+        lake.produce(2..<4)
+        shell.run(6)
+        let doubted = try checkpoint(lake, shell)
+        try shell.request(.rebuild(allowsDataLoss: false))
+        shell.run(20)
+        #expect(shell.status.doubt == nil)
+        try lake.update(toCherryPick ? .setRef("main", SnapshotRef(snapshotID: picked)) : doubted)
+        shell.run(6)
+        try shell.expectComplete()
+        #expect(shell.status.doubt?.contains("cherry-pick") == true)
+    }
+
     @Test func aStopOutlivesItsProof() throws {
         let lake = Lake()
         lake.produce(0..<2)
