@@ -150,7 +150,7 @@ final class Successor {
 
     /// Replaces the table. After an error of kind `wait`, call it again.
     ///
-    /// - Parameter isRebuilt: whether the rows come from their source, and not from the table.
+    /// - Parameter isRebuilt: whether the rows were read from their source, not from the table.
     func publish(_ offsets: TableOffsets, isRebuilt: Bool) throws {
         let commit =
             pending ?? original.pending(publishing: staged, offsets: offsets, isRebuilt: isRebuilt)
