@@ -189,12 +189,18 @@ def test_a_link_fails_and_stops(new_node, new_server, new_watch):
     watch.clears()
 
 
-def test_a_table_stops_and_then_drops_records(new_lake, new_watch):
+@pytest.fixture
+def lake(new_lake):
+    """Starts a node with a warehouse, which keeps its own gateway listener."""
     settings = observable()
     del settings["martlet.gateway.listener"]
     lake = new_lake(settings)
     GrayFaults(lake.node).empty_disk()
-    lake.start().create("orders", errors="stop")
+    return lake.start()
+
+
+def test_a_table_stops_and_then_drops_records(lake, new_watch):
+    lake.create("orders", errors="stop")
     lake.write("orders", [{"n": 1}])
     lake.catch_up("orders")
     watch = new_watch(lake.node)
@@ -213,12 +219,8 @@ def test_a_table_stops_and_then_drops_records(new_lake, new_watch):
     watch.clears()
 
 
-def test_a_cherry_pick_duplicates_a_tables_rows(new_lake, new_watch):
-    settings = observable()
-    del settings["martlet.gateway.listener"]
-    lake = new_lake(settings)
-    GrayFaults(lake.node).empty_disk()
-    lake.start().create("orders")
+def test_a_cherry_pick_duplicates_a_tables_rows(lake, new_watch):
+    lake.create("orders")
     watch = new_watch(lake.node)
 
     def add(number, expected):
